@@ -193,7 +193,6 @@ func TestScrubReachesEveryRecord(t *testing.T) {
 	if want := 20 * object.ChunkBytes / scrubBytesPerTick; ticks < want {
 		t.Errorf("20 MiB were scrubbed in %d ticks, not %d", ticks, want)
 	}
-	s.maintenance.tick()
 	if s.maintenance.scrubber.next != nil {
 		t.Error("the scrub does not begin again")
 	}

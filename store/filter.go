@@ -1,7 +1,6 @@
 package store
 
 import (
-	"errors"
 	"fmt"
 	"math/bits"
 	"sync"
@@ -144,7 +143,7 @@ func isRecord(key []byte) bool { return key[0] == infoPrefix || key[0] == chunkP
 // entryBytes is the least space that an entry takes in the index's files.
 const entryBytes = 64
 
-// pageKeys limits how many keys addPage reads at once, because the database cannot be closed during a read.
+// pageKeys limits how many keys a rebuild reads at once, because the database cannot be closed during a read.
 const pageKeys = 2 << 10
 
 // buildFilter builds the filter from the index keys of all records. It stops early if stop is
@@ -177,7 +176,7 @@ func (ix *index) buildFilterFor(expected int64, stop <-chan struct{}) (keys int6
 			return 0, nil
 		default:
 		}
-		if from, err = ix.addPage(next, from); err != nil {
+		if from, err = ix.scan(from, pageKeys, func(e indexEntry) { next.add(xxh3.Hash(e.key)) }); err != nil {
 			ix.filter.end(nil)
 			return 0, err
 		}
@@ -192,27 +191,4 @@ func (ix *index) buildFilterFor(expected int64, stop <-chan struct{}) (keys int6
 	}
 	ix.filter.end(next)
 	return keys, nil
-}
-
-// addPage adds the next page of record keys to b. It returns the key at which the next page begins,
-// or nil after the last page.
-func (ix *index) addPage(b *bloom, from []byte) (rest []byte, err error) {
-	err = ix.read(func(db engine) error {
-		it, err := db.newIterator(from, []byte{infoPrefix + 1})
-		if err != nil {
-			return err
-		}
-		more := it.First()
-		for n := 0; more && n < pageKeys; n++ {
-			if isRecord(it.Key()) {
-				b.add(xxh3.Hash(it.Key()))
-			}
-			more = it.Next()
-		}
-		if more {
-			rest = append(rest, it.Key()...)
-		}
-		return errors.Join(it.Error(), it.Close())
-	})
-	return rest, err
 }

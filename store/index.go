@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -251,6 +252,30 @@ func (ix *index) get(dst, key []byte) ([]byte, error) {
 		return closer.Close()
 	})
 	return dst, err
+}
+
+// scan calls visit with the entries of records in the order of their keys, for at most most entries from the key from
+// on. A nil key is the first. scan returns the key at which it has stopped, or nil at the end. The entry's slices are
+// valid only during the call. Like the method read, scan also works on an index that has failed.
+func (ix *index) scan(from []byte, most int, visit func(indexEntry)) (rest []byte, err error) {
+	if from == nil {
+		from = []byte{chunkPrefix}
+	}
+	err = ix.read(func(db engine) error {
+		it, err := db.newIterator(from, []byte{infoPrefix + 1})
+		if err != nil {
+			return err
+		}
+		more := it.First()
+		for n := 0; more && n < most; n, more = n+1, it.Next() {
+			visit(indexEntry{it.Key(), it.Value()})
+		}
+		if more {
+			rest = bytes.Clone(it.Key())
+		}
+		return it.Close()
+	})
+	return rest, err
 }
 
 // set writes the entries of records in one batch. If t is not nil, the batch also has the tail, the position up to

@@ -3,9 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"log/slog"
-	"slices"
 
 	"github.com/zeebo/xxh3"
 
@@ -46,13 +44,12 @@ func (s *scrubber) verifySome(ix *index) {
 		most = scrubEntriesIfBusy
 	}
 	s.lastTick = now
-	entries, err := s.nextEntries(ix, most)
+	var entries []indexEntry // copies, so that no iterator is open during the reads
+	rest, err := ix.scan(s.next, most, func(e indexEntry) {
+		entries = append(entries, indexEntry{bytes.Clone(e.key), bytes.Clone(e.value)})
+	})
 	if err != nil {
 		s.log.Warn("reading the index for the scrub failed", "error", err)
-		return
-	}
-	if len(entries) == 0 {
-		s.next = nil
 		return
 	}
 	var done int64
@@ -63,32 +60,7 @@ func (s *scrubber) verifySome(ix *index) {
 		}
 		done += s.verifyEntry(ix, e)
 	}
-	// Continue next time with the smallest possible key after the last entry's key.
-	s.next = slices.Concat(entries[len(entries)-1].key, []byte{0})
-}
-
-// nextEntries returns copies of the next index entries to verify; the parameter most limits their number. It copies the
-// entries so that no iterator stays open after a tick.
-func (s *scrubber) nextEntries(ix *index, most int) ([]indexEntry, error) {
-	var entries []indexEntry
-	from := s.next
-	if from == nil {
-		from = []byte{chunkPrefix}
-	}
-	err := ix.use(func(db engine) error {
-		it, err := db.newIterator(from, []byte{infoPrefix + 1})
-		if err != nil {
-			return err
-		}
-		for ok := it.First(); ok && len(entries) < most; ok = it.Next() {
-			entries = append(entries, indexEntry{bytes.Clone(it.Key()), bytes.Clone(it.Value())})
-		}
-		return it.Close()
-	})
-	if err != nil {
-		return nil, fmt.Errorf("iterate: %w", err)
-	}
-	return entries, nil
+	s.next = rest
 }
 
 // verifyEntry verifies the record of one entry and returns how many bytes it read.

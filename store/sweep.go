@@ -71,28 +71,14 @@ func (s *sweeper) sweepSome() bool {
 
 // findDead reads the next page of index entries, and returns the keys of the entries whose segments no longer exist.
 func (s *sweeper) findDead(ix *index) (dead [][]byte, err error) {
-	from := s.next
-	if from == nil {
-		from = []byte{chunkPrefix}
-	}
-	err = ix.use(func(db engine) error {
-		it, err := db.newIterator(from, []byte{infoPrefix + 1})
-		if err != nil {
-			return err
+	s.next, err = ix.scan(s.next, sweepPage, func(e indexEntry) {
+		if s.owed--; s.isDead(e.value) {
+			dead = append(dead, bytes.Clone(e.key))
 		}
-		more := it.First()
-		for n := 0; more && n < sweepPage; n, more = n+1, it.Next() {
-			if s.owed--; s.isDead(it.Value()) {
-				dead = append(dead, bytes.Clone(it.Key()))
-			}
-		}
-		if s.next = nil; more {
-			s.next = bytes.Clone(it.Key())
-		} else {
-			s.passes++
-		}
-		return it.Close()
 	})
+	if s.next == nil {
+		s.passes++
+	}
 	return dead, err
 }
 
