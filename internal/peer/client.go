@@ -18,6 +18,7 @@ import (
 	"github.com/VictoriaMetrics/metrics"
 
 	"rookery/internal/lib/bufferpool"
+	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/object/peerop"
 	"rookery/internal/obs/trace"
@@ -351,14 +352,7 @@ func unreachable(ctx context.Context, err error) error {
 
 // sweep closes connections that are idle for too long, until the client is closed.
 func (c *Client) sweep(ctx context.Context) {
-	ticker := time.NewTicker(c.opts.IdleTimeout / 2)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			c.pool.sweep(c.opts.Now())
-		}
+	for pause.For(ctx, c.opts.IdleTimeout/2) == nil {
+		c.pool.sweep(c.opts.Now())
 	}
 }

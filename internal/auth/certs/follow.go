@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rookery/internal/lib/pause"
 	"rookery/internal/lib/wholefile"
 )
 
@@ -88,15 +89,8 @@ func (f *Followed[T]) Check() (changed, again bool, err error) {
 // for two checks. Run compares contents, not modification times, so it also detects a
 // symbolic link with a new target, as Kubernetes uses them.
 func (f *Followed[T]) Run(ctx context.Context, every time.Duration, changed func(T), failed func(error)) {
-	ticker := time.NewTicker(every)
-	defer ticker.Stop()
 	reported := false
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+	for pause.For(ctx, every) == nil {
 		isNew, again, err := f.Check()
 		switch {
 		case isNew:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rookery/cluster"
+	"rookery/internal/lib/pause"
 	"rookery/internal/run/status"
 )
 
@@ -21,16 +22,9 @@ const (
 
 // watch drops removed members from gossip's list, and reacts to a missing leader, until ctx ends.
 func (m *Member) watch(ctx context.Context) {
-	tick := time.NewTicker(watchInterval)
-	defer tick.Stop()
 	var logged time.Time
 	exchanged := time.Now()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
+	for pause.For(ctx, watchInterval) == nil {
 		m.dropRemovedMembers()
 		if time.Since(exchanged) >= exchangeInterval && m.lacksLeader() {
 			m.options.Gossip.Exchange()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rookery/admin"
+	"rookery/internal/lib/pause"
 	"rookery/internal/obs/history"
 	"rookery/internal/peer/mesh"
 	"rookery/store"
@@ -81,16 +82,10 @@ func (h *PurgeHistory) keepPurges(ctx context.Context) (stored uint64) {
 	if _, err := h.loadPurges(ctx); err != nil && ctx.Err() == nil {
 		h.Log.Warn("reading the history of purges failed", "err", err)
 	}
-	tick := time.NewTicker(purgesInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-			stored = h.storePurges(ctx, stored)
-		case <-ctx.Done():
-			return stored
-		}
+	for pause.For(ctx, purgesInterval) == nil {
+		stored = h.storePurges(ctx, stored)
 	}
+	return stored
 }
 
 // purgesKey is the key of the purges on the disk.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rookery/internal/auth"
+	"rookery/internal/lib/pause"
 	"rookery/internal/s3api"
 	"rookery/internal/serve"
 )
@@ -106,15 +107,8 @@ func (s *session) closeAfter(d time.Duration, c closing) {
 
 // ping keeps proxies from closing a quiet socket, and finds clients that are gone.
 func (s *session) ping(ctx context.Context) {
-	ticker := time.NewTicker(pingEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			_ = s.send(message{Type: "ping"}) // a failure closes the socket
-		}
+	for pause.For(ctx, pingEvery) == nil {
+		_ = s.send(message{Type: "ping"}) // a failure closes the socket
 	}
 }
 
