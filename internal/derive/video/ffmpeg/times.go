@@ -1,7 +1,6 @@
 package ffmpeg
 
 import (
-	"cmp"
 	"slices"
 
 	"rookery/internal/derive/video/mp4"
@@ -16,12 +15,8 @@ const (
 
 // displayRanks returns the position of each sample in display order.
 func displayRanks(samples []mp4.Sample) []int {
-	order, ranks := make([]int, len(samples)), make([]int, len(samples))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(samples[a].Present, samples[b].Present) })
-	for rank, i := range order {
+	ranks := make([]int, len(samples))
+	for rank, i := range mp4.DisplayOrder(samples) {
 		ranks[i] = rank
 	}
 	return ranks

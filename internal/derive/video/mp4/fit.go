@@ -105,7 +105,7 @@ func (t *Track) fitStart(from, soundStart int64) (begin int64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	order, slack, end := displayOrder(samples), t.ticks(startSlack), endOf(samples)
+	order, slack, end := DisplayOrder(samples), t.ticks(startSlack), endOf(samples)
 	hidden, _ := slices.BinarySearchFunc(order, from, func(i int, at int64) int {
 		return cmp.Compare(samples[i].Present, at)
 	})
@@ -145,7 +145,7 @@ func (t *Track) fitEnd(until, soundEnd int64) error {
 	}
 	first = max(first-1, 0) / blockSamples * blockSamples // the first of the samples keeps its decode time
 	samples := t.Samples(first, t.count)
-	hidden := slices.DeleteFunc(displayOrder(samples), func(i int) bool { return samples[i].Present < until })
+	hidden := slices.DeleteFunc(DisplayOrder(samples), func(i int) bool { return samples[i].Present < until })
 	end := t.end
 	if len(hidden) > 0 {
 		end, t.shown.until = until, until
@@ -177,8 +177,8 @@ func (t *Track) squeeze(first int, samples []Sample, hidden []int, at interval) 
 	return err
 }
 
-// displayOrder returns the positions of samples, sorted by presentation time.
-func displayOrder(samples []Sample) []int {
+// DisplayOrder returns the positions of samples, sorted by presentation time.
+func DisplayOrder(samples []Sample) []int {
 	order := make([]int, len(samples))
 	for i := range order {
 		order[i] = i
