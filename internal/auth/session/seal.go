@@ -93,11 +93,11 @@ func unseal(keys map[string]*sealers, token string) (*sealer, []byte, error) {
 	if len(token) > MaxTokenBytes {
 		return nil, nil, fmt.Errorf("the session token has more than %d bytes", MaxTokenBytes)
 	}
-	dot := strings.LastIndexByte(token, '.') // an id may have dots
-	if dot < 0 || keys[token[:dot]] == nil {
+	id, text, ok := strings.CutLast(token, ".") // an id may have dots
+	key := keys[id]
+	if !ok || key == nil {
 		return nil, nil, errors.New("the session token names none of sessions.keys")
 	}
-	key, text := keys[token[:dot]], token[dot+1:]
 	sealed, err := encoding.DecodeString(text)
 	if err != nil || encoding.EncodedLen(len(sealed)) != len(text) { // the decoder skips line breaks
 		return nil, nil, errors.New("the session token is not base64url")

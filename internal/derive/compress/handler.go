@@ -98,11 +98,7 @@ func (h *handler) serveVariant(ctx context.Context, x *serve.Exchange, descripti
 // suggestsText reports whether a name has an extension that is common for text or a font on the web. It is
 // only a guess at the cheaper way, and never decides whether an object is compressed.
 func suggestsText(name string) bool {
-	dot := strings.LastIndexByte(name, '.')
-	if dot < 0 {
-		return false
-	}
-	switch name[dot+1:] {
+	switch _, extension, _ := strings.CutLast(name, "."); extension {
 	case "html", "htm", "css", "js", "mjs", "json", "svg", "xml", "txt", "csv", "wasm", "webmanifest",
 		"ttf", "otf", "ttc", "eot":
 		return true

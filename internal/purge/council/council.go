@@ -188,10 +188,8 @@ func (c *Council) spawn(do func()) bool {
 
 // nameOf returns the node name in a raft id.
 func nameOf(id string) string {
-	if i := strings.LastIndexByte(id, '/'); i >= 0 {
-		return id[:i]
-	}
-	return id
+	name, _, _ := strings.CutLast(id, "/")
+	return name
 }
 
 // resolve returns the name and the peer address of the node with the given raft id.
