@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -129,18 +130,12 @@ func (o *Options) check() error {
 }
 
 func (o *Options) fillDefaults() {
-	if o.PeerProtocolMin == 0 {
-		o.PeerProtocolMin = o.PeerProtocol
-	}
+	o.PeerProtocolMin = cmp.Or(o.PeerProtocolMin, o.PeerProtocol)
 	if o.Fingerprint == "" {
 		o.Fingerprint = ring.Fingerprint()
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	if o.Metrics == nil {
-		o.Metrics = metrics.NewSet()
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Metrics = cmp.Or(o.Metrics, metrics.NewSet())
 	if o.Now == nil {
 		o.Now = time.Now
 	}

@@ -68,12 +68,8 @@ func (o *ServerOptions) windows() (stream, connection int) {
 
 // NewServer returns a net/http server for a Gateway's Handler. The caller runs it with a Front, and shuts it down.
 func NewServer(h http.Handler, o ServerOptions) *http.Server {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	if o.MaxHeaderBytes == 0 {
-		o.MaxHeaderBytes = defaultHeaderBytes
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.MaxHeaderBytes = cmp.Or(o.MaxHeaderBytes, defaultHeaderBytes)
 	timeouts := o.Timeouts.orDefault()
 	streamWindow, connectionWindow := o.windows()
 	s := &http.Server{

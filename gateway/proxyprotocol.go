@@ -3,6 +3,7 @@ package gateway
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -43,12 +44,8 @@ type ProxyOptions struct {
 // header. The header is read by the first call of RemoteAddr or Read, which must come from the
 // connection's own goroutine, as in net/http, so that Accept never waits for it.
 func ProxyListener(ln net.Listener, o ProxyOptions) net.Listener {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	if o.Metrics == nil {
-		o.Metrics = metrics.NewSet()
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Metrics = cmp.Or(o.Metrics, metrics.NewSet())
 	refused := o.Metrics.GetOrCreateCounter("rookery_proxy_protocol_refused_total")
 	return &proxyListener{Listener: ln, o: o, refused: refused}
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -101,25 +102,17 @@ func (o *Options) complete() error {
 	if slices.ContainsFunc(o.Disks, func(d Disk) bool { return d.Dir == "" || d.Capacity <= 0 }) {
 		return errors.New("store: each of Disks needs Dir and Capacity")
 	}
-	if o.SegmentBytes == 0 {
-		o.SegmentBytes = disksize.Segment(o.totalCapacity())
-	}
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, disksize.Segment(o.totalCapacity()))
 	if o.SegmentBytes < markBytes || o.SegmentBytes > disksize.MaxSegment {
 		return fmt.Errorf("store: segments of %d bytes: must be between %d and %d",
 			o.SegmentBytes, markBytes, disksize.MaxSegment)
 	}
-	if o.IndexMemory == 0 {
-		o.IndexMemory = defaultIndexMemory
-	}
-	if o.LocationMemory == 0 {
-		o.LocationMemory = o.IndexMemory / 4
-	}
+	o.IndexMemory = cmp.Or(o.IndexMemory, defaultIndexMemory)
+	o.LocationMemory = cmp.Or(o.LocationMemory, o.IndexMemory/4)
 	if o.HotObjectBytes = max(o.HotObjectBytes, HotMax); o.HotObjectBytes > max(HotMax, o.HotBytes/5*2) {
 		return fmt.Errorf("store: objects of %d bytes are too large for a hot set of %d", o.HotObjectBytes, o.HotBytes)
 	}
-	if o.ReinsertShare == 0 {
-		o.ReinsertShare = defaultReinsertShare
-	}
+	o.ReinsertShare = cmp.Or(o.ReinsertShare, defaultReinsertShare)
 	o.ReinsertShare = max(o.ReinsertShare, 0)
 	o.completeHooks()
 	return nil
@@ -148,10 +141,6 @@ func (o *Options) completeHooks() {
 	if o.after == nil {
 		o.after = time.After
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	if o.Metrics == nil {
-		o.Metrics = metrics.NewSet()
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Metrics = cmp.Or(o.Metrics, metrics.NewSet())
 }

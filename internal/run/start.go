@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -81,13 +82,9 @@ func newEnv(cfg *config.Config, o Options) env {
 	if o.Fingerprint == "" {
 		o.Fingerprint = ring.Fingerprint()
 	}
-	if o.Metrics == nil {
-		o.Metrics = metrics.NewSet()
-	}
+	o.Metrics = cmp.Or(o.Metrics, metrics.NewSet())
 	log := o.Log.With("node", cfg.Node.Name)
-	if o.AccessLog == nil {
-		o.AccessLog = log
-	}
+	o.AccessLog = cmp.Or[observe.AccessLog](o.AccessLog, log)
 	return env{cfg: cfg, options: o, log: log, metrics: o.Metrics, life: newLifecycle(log)}
 }
 

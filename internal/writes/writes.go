@@ -10,6 +10,7 @@
 package writes
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -99,9 +100,7 @@ func New(o Options) *Writer {
 	if o.ReliesOnPurges == nil {
 		o.ReliesOnPurges = func(object.Key) bool { return true }
 	}
-	if o.Metrics == nil {
-		o.Metrics = metrics.NewSet()
-	}
+	o.Metrics = cmp.Or(o.Metrics, metrics.NewSet())
 	w := &Writer{
 		o: o, journal: journal{disk: o.Disk, process: rand.Text()},
 		claims:           claims{register: o.Register, state: o.State, now: o.Now, byBucket: map[string]*claim{}},

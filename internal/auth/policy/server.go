@@ -2,6 +2,7 @@ package policy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -85,12 +86,8 @@ func (s Server) connect(ctx context.Context, protocol policyProtocol, path ...st
 	if s.Now == nil {
 		s.Now = time.Now
 	}
-	if s.Log == nil {
-		s.Log = slog.New(slog.DiscardHandler)
-	}
-	if s.Metrics == nil {
-		s.Metrics = metrics.NewSet()
-	}
+	s.Log = cmp.Or(s.Log, slog.New(slog.DiscardHandler))
+	s.Metrics = cmp.Or(s.Metrics, metrics.NewSet())
 	counter := func(name, labels string) *metrics.Counter {
 		return s.Metrics.GetOrCreateCounter(fmt.Sprintf("%s{bucket=%q%s}", name, s.Bucket, labels))
 	}

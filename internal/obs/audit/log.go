@@ -1,6 +1,7 @@
 package audit
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"log/slog"
@@ -51,12 +52,8 @@ func Register(set *metrics.Set) (errors, lost *metrics.Counter) {
 
 // New starts a log. The caller must close it.
 func New(o Options) *Log {
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
-	if o.Metrics == nil {
-		o.Metrics = metrics.NewSet()
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	o.Metrics = cmp.Or(o.Metrics, metrics.NewSet())
 	if o.Now == nil {
 		o.Now = time.Now
 	}

@@ -68,12 +68,8 @@ func (o *Options) fillDefaults() {
 	if o.CAFile == "" && !strings.HasPrefix(o.Endpoint, "http:") {
 		o.CAFile = os.Getenv(bundleVariable)
 	}
-	if o.Metrics == nil {
-		o.Metrics = metrics.NewSet()
-	}
-	if o.Timeout == 0 {
-		o.Timeout = DefaultTimeout
-	}
+	o.Metrics = cmp.Or(o.Metrics, metrics.NewSet())
+	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -83,9 +79,7 @@ func (o *Options) fillDefaults() {
 	if o.Reserve == nil {
 		o.Reserve = func(string, int64) (func(), bool) { return nil, false }
 	}
-	if o.Log == nil {
-		o.Log = slog.New(slog.DiscardHandler)
-	}
+	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	if o.Dial == nil {
 		o.Dial = dialer.New(o.dialer(), net.DefaultResolver.LookupIPAddr, o.Now).DialContext
 	}

@@ -4,6 +4,7 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,12 +46,8 @@ const maxRechecks = 32
 
 // New returns Streams, which need no closing. They have no metrics until a bucket uses them.
 func New(o Options) *Streams {
-	if o.KeepAlive == 0 {
-		o.KeepAlive = 10 * time.Second
-	}
-	if o.Recheck == 0 {
-		o.Recheck = time.Minute
-	}
+	o.KeepAlive = cmp.Or(o.KeepAlive, 10*time.Second)
+	o.Recheck = cmp.Or(o.Recheck, time.Minute)
 	return &Streams{o: o, rechecking: make(chan struct{}, maxRechecks)}
 }
 

@@ -1,6 +1,7 @@
 package hooks
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -140,9 +141,7 @@ func New(o Options) (*Hooks, error) {
 	if len(o.Request)+len(o.Response) == 0 {
 		return nil, nil
 	}
-	if o.Metrics == nil {
-		o.Metrics = metrics.NewSet()
-	}
+	o.Metrics = cmp.Or(o.Metrics, metrics.NewSet())
 	h := &Hooks{index: o.Index, literalNames: o.LiteralNames}
 	h.failures = o.Metrics.GetOrCreateCounter(fmt.Sprintf("rookery_hook_errors_total{bucket=%q}", o.Bucket))
 	for i := range o.Request {
