@@ -83,6 +83,12 @@ func (d *slowDisks) freeze(kind errorfs.OpKind, lasts time.Duration) (end time.T
 	return end
 }
 
+// awaitFilter waits for the first tick, which builds the filter. Until then, no entries are joined.
+func (d *slowDisks) awaitFilter() {
+	time.Sleep(tickEvery)
+	synctest.Wait()
+}
+
 func (d *slowDisks) restart() {
 	mustClose(d.t, d.Store)
 	d.opt.Metrics = metrics.NewSet()

@@ -113,7 +113,7 @@ func (d *database) dropIf(ix *index, entryKey []byte, loc location) error {
 	if now, err := parseLocation(value); err == nil && !now.same(loc) {
 		return nil
 	}
-	return ix.delete(entryKey)
+	return ix.drop(entryKey)
 }
 
 // disk holds the id of the most recently opened database, and signals when a database is opened or the id changes.

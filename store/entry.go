@@ -10,7 +10,7 @@ import (
 
 // The index maps the hash of a key to the location of a record. Its keys:
 //
-//	i hash           the info of a key
+//	i hash           the info of a key, and for most small objects also its chunk (joint.go)
 //	c hash ver chunk one chunk of one version of a key (chunk big-endian), or a block run
 //	m tail           the position up to which the segments are indexed
 //	m disk           the random id of the database (16 bytes, no format byte)
@@ -24,13 +24,15 @@ const (
 	infoFormat  = 2 // the format of an info's entry, which adds the purge index to format 1
 	// partialFormat has the same layout as infoFormat, and is used for an info with Partial set.
 	partialFormat     = 3
+	jointFormat       = 4 // infoFormat, followed by the entry of the object's only chunk (see joint.go)
 	infoKeyBytes      = 1 + 16
 	chunkKeyBytes     = 1 + 16 + 16 + 4
 	locationBytes     = 1 + 8 + 4 + 4
 	oldInfoEntryBytes = locationBytes + 16 + 8 // the size of an info's entry in format 1
 	infoEntryBytes    = oldInfoEntryBytes + object.PurgeIndexBytes
 	maxEntryKey       = chunkKeyBytes
-	maxEntryBytes     = infoEntryBytes
+	jointEntryBytes   = infoEntryBytes + locationBytes
+	maxEntryBytes     = jointEntryBytes
 	infoPrefix        = 'i'
 	chunkPrefix       = 'c'
 	durablePrefix     = 'r'
@@ -113,7 +115,7 @@ func (l location) append(dst []byte) []byte {
 
 // parseLocation reads the location from the entry of an info or a chunk.
 func parseLocation(b []byte) (location, error) {
-	if len(b) < locationBytes || b[0] < entryFormat || b[0] > partialFormat {
+	if len(b) < locationBytes || b[0] < entryFormat || b[0] > jointFormat {
 		return location{}, errEntry
 	}
 	le := binary.LittleEndian

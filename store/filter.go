@@ -31,13 +31,19 @@ func (f *filter) mayHave(key []byte) bool {
 	return b == nil || b.mayHave(xxh3.Hash(key))
 }
 
+// mayBeJoint reports whether the index may have a joint entry of which key names one part.
+func (f *filter) mayBeJoint(key []byte) bool {
+	b := f.now.Load()
+	return isInSlots(key) && (b == nil || b.mayHave(xxh3.Hash(key[1:infoKeyBytes])))
+}
+
 // add adds the keys of entries to the filter. Call add before they are written to the index, and call the method added
 // after the write.
 func (f *filter) add(entries []indexEntry) {
 	f.writing.RLock()
 	for _, b := range [...]*bloom{f.now.Load(), f.next.Load()} {
 		for i := 0; b != nil && i < len(entries); i++ {
-			b.add(xxh3.Hash(entries[i].key))
+			b.addEntry(entries[i])
 		}
 	}
 }
@@ -115,6 +121,13 @@ func (b *bloom) line(hash uint64) int {
 	return int(n) * lineWords
 }
 
+// addEntry adds an entry's key. For a joint entry it also adds the object's hash, which stands for the chunk.
+func (b *bloom) addEntry(e indexEntry) {
+	if b.add(xxh3.Hash(e.key)); isJoint(e.value) {
+		b.add(xxh3.Hash(e.key[1:]))
+	}
+}
+
 func (b *bloom) add(hash uint64) {
 	line := b.line(hash)
 	for range bloomBits {
@@ -176,7 +189,7 @@ func (ix *index) buildFilterFor(expected int64, stop <-chan struct{}) (keys int6
 			return 0, nil
 		default:
 		}
-		if from, err = ix.scan(from, pageKeys, func(e indexEntry) { next.add(xxh3.Hash(e.key)) }); err != nil {
+		if from, err = ix.scan(from, pageKeys, next.addEntry); err != nil {
 			ix.filter.end(nil)
 			return 0, err
 		}

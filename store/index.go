@@ -233,9 +233,9 @@ func (ix *index) read(do func(engine) error) error {
 	return do(ix.db)
 }
 
-// get appends the value of key to dst. The error is errAbsent, errIndexClosed, or an error of
+// getStored appends the value of key to dst. The error is errAbsent, errIndexClosed, or an error of
 // Pebble or the disk.
-func (ix *index) get(dst, key []byte) ([]byte, error) {
+func (ix *index) getStored(dst, key []byte) ([]byte, error) {
 	if isRecord(key) && !ix.filter.mayHave(key) {
 		return dst, errAbsent
 	}
@@ -254,10 +254,10 @@ func (ix *index) get(dst, key []byte) ([]byte, error) {
 	return dst, err
 }
 
-// scan calls visit with the entries of records in the order of their keys, for at most most entries from the key from
-// on. A nil key is the first. scan returns the key at which it has stopped, or nil at the end. The entry's slices are
-// valid only during the call. Like the method read, scan also works on an index that has failed.
-func (ix *index) scan(from []byte, most int, visit func(indexEntry)) (rest []byte, err error) {
+// scan calls visit with the entries of records in the order of their keys, up to limit times. It begins at the key
+// from, or at the first key if that is nil. It returns the key at which to continue, or nil at the end. An entry's
+// slices are valid only during the call. Like the method read, scan also works on an index that has failed.
+func (ix *index) scan(from []byte, limit int, visit func(indexEntry)) (rest []byte, err error) {
 	if from == nil {
 		from = []byte{chunkPrefix}
 	}
@@ -267,7 +267,7 @@ func (ix *index) scan(from []byte, most int, visit func(indexEntry)) (rest []byt
 			return err
 		}
 		more := it.First()
-		for n := 0; more && n < most; n, more = n+1, it.Next() {
+		for n := 0; more && n < limit; n, more = n+1, it.Next() {
 			visit(indexEntry{it.Key(), it.Value()})
 		}
 		if more {
@@ -278,14 +278,13 @@ func (ix *index) scan(from []byte, most int, visit func(indexEntry)) (rest []byt
 	return rest, err
 }
 
-// set writes the entries of records in one batch. If t is not nil, the batch also has the tail, the position up to
-// which the segments are indexed. Before the write, set adds the keys to the Bloom filter. After the write it removes
-// the old entries from the caches in front of Pebble.
-func (ix *index) set(entries []indexEntry, t *tail) error {
-	ix.filter.add(entries)
+// commit writes the entries in stored, and the tail if t is not nil, in one batch. Before the write, it adds their keys
+// to the Bloom filter. After the write it removes the changed entries from the caches in front of Pebble.
+func (ix *index) commit(changed, stored []indexEntry, t *tail) error {
+	ix.filter.add(stored)
 	defer ix.filter.added()
 	err := ix.write(func(b batch) (err error) {
-		for _, e := range entries {
+		for _, e := range stored {
 			err = errors.Join(err, b.Set(e.key, e.value, nil))
 		}
 		if t != nil {
@@ -294,14 +293,11 @@ func (ix *index) set(entries []indexEntry, t *tail) error {
 		return err
 	}, pebble.NoSync)
 	ix.isDirty.Store(true)
-	for _, e := range entries {
+	for _, e := range changed {
 		ix.forget(e.key)
 	}
 	return err
 }
-
-// update writes the index entry of one record, and does not change the tail.
-func (ix *index) update(key, value []byte) error { return ix.set([]indexEntry{{key, value}}, nil) }
 
 // sync makes all entries that have been written so far durable.
 func (ix *index) sync() error {

@@ -192,3 +192,6 @@ func evictFirst(t *testing.T, s *Store) {
 	s.reclaimer.retireAll(s.db.usable(), v)
 	testkit.Must(t, s.segments.evict(v.segment))
 }
+
+// update writes one index entry, and does not change the tail.
+func (ix *index) update(key, value []byte) error { return ix.set([]indexEntry{{key, value}}, nil) }

@@ -218,13 +218,14 @@ func slotEntry(h *header, value []byte) (infoEntry, bool) {
 	return e, err == nil && e.version == h.version
 }
 
-// renew rewrites the index entry of an info whose record has not moved, and keeps the info's slot and head cached. The
-// caller holds the entry's stripe lock.
-func (ix *index) renew(entryKey []byte, e *infoEntry) error {
+// renew rewrites the index entry of an info whose record has not moved, and keeps the info's slot and head cached.
+// first is the location of the chunk in a joint entry, or zero. The caller holds the entry's stripe lock.
+func (ix *index) renew(entryKey []byte, e *infoEntry, first location) error {
 	at, _, cached := ix.locations.get(entryKey)
 	old := ix.heads.byEntry(entryKey)
-	var scratch [maxEntryBytes]byte
-	if err := ix.update(entryKey, e.append(scratch[:0])); err != nil {
+	info, chunk := indexEntry{entryKey, e.append(nil)}, chunkKey(nil, hashOf(entryKey), e.version, 0)
+	stored, _ := join(info, indexEntry{chunk, first.append(nil)})
+	if err := ix.commit([]indexEntry{info}, []indexEntry{stored}, nil); err != nil {
 		return err
 	}
 	if old != nil {
@@ -234,7 +235,7 @@ func (ix *index) renew(entryKey []byte, e *infoEntry) error {
 	}
 	if cached && at.info.same(e.location) {
 		ix.locations.set(entryKey, e)
-		ix.locations.set(chunkKey(scratch[:0], hashOf(entryKey), e.version, 0), &infoEntry{location: at.chunk})
+		ix.locations.set(chunk, &infoEntry{location: at.chunk})
 	}
 	return nil
 }

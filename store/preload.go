@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// preloadPage is the number of chunk entries that preloadSome reads at once. The number is small to keep each read
+// preloadPage is the number of infos' entries that preloadSome reads at once. The number is small to keep each read
 // short: if a shard of the location cache changes during the read, the entries for that shard may be outdated and are
 // not cached.
 const preloadPage = 512
@@ -16,7 +16,7 @@ const preloadPage = 512
 // Reads and writes continue meanwhile.
 func (ix *index) preload(stop <-chan struct{}) error {
 	left := ix.locations.slots()
-	for from := []byte{chunkPrefix}; from != nil && left > 0; {
+	for from := []byte{infoPrefix}; from != nil && left > 0; {
 		select {
 		case <-stop:
 			return nil
@@ -40,36 +40,38 @@ func (ix *index) preload(stop <-chan struct{}) error {
 // that it found.
 func (ix *index) preloadSome(db engine, from []byte) (rest []byte, found int, err error) {
 	since := ix.locations.changes()
-	chunks, err := db.newIterator(from, []byte{chunkPrefix + 1})
+	infos, err := db.newIterator(from, []byte{infoPrefix + 1})
 	if err != nil {
 		return nil, 0, err
 	}
-	defer func() { err = errors.Join(err, chunks.Close()) }()
-	infos, err := db.newIterator(nil, nil)
+	defer func() { err = errors.Join(err, infos.Close()) }()
+	chunks, err := db.newIterator(nil, nil)
 	if err != nil {
 		return nil, 0, err
 	}
-	var scratch [infoKeyBytes]byte
-	more := chunks.First()
-	for n := 0; more && n < preloadPage; n, more = n+1, chunks.Next() {
-		key := chunks.Key()
-		chunk, err := parseLocation(chunks.Value())
-		if err != nil || len(key) != chunkKeyBytes || !isInSlots(key) || chunk.payload > HotMax {
-			continue
-		}
-		if sought := infoKey(scratch[:0], hashOf(key)); !infos.SeekGE(sought) || !bytes.Equal(infos.Key(), sought) {
-			continue
-		}
+	var scratch [maxEntryKey]byte
+	more := infos.First()
+	for n := 0; more && n < preloadPage; n, more = n+1, infos.Next() {
 		info, err := parseInfoEntry(infos.Value())
-		if err == nil && bytes.HasPrefix(key[infoKeyBytes:], info.version[:]) {
+		if err != nil || len(infos.Key()) != infoKeyBytes {
+			continue
+		}
+		key := chunkKey(scratch[:0], hashOf(infos.Key()), info.version, 0)
+		var value []byte
+		if isJoint(infos.Value()) {
+			value = infos.Value()[infoEntryBytes:]
+		} else if chunks.SeekGE(key) && bytes.Equal(chunks.Key(), key) {
+			value = chunks.Value()
+		}
+		if chunk, err := parseLocation(value); err == nil && chunk.payload <= HotMax {
 			ix.locations.preload(key, &located{info: info, chunk: chunk}, &since)
 			found++
 		}
 	}
 	if more {
-		rest = slices.Clone(chunks.Key())
+		rest = slices.Clone(infos.Key())
 	}
-	return rest, found, infos.Close()
+	return rest, found, chunks.Close()
 }
 
 // shardChanges is a snapshot of the location cache's change counters, one for each shard.

@@ -102,6 +102,7 @@ func (e *countingEngine) newBatch() batch {
 func TestRepeatedRenewalsShareOneCommitAndNeedNoLookup(t *testing.T) {
 	for _, size := range []int64{0, 4 << 10, HotMax + 1} {
 		onSlowDisks(t, nil, func(t *testing.T, d *slowDisks) {
+			d.awaitFilter()
 			o := newThing("k", "v", size)
 			o.put(t, d.Store)
 			d.Flush()

@@ -129,7 +129,7 @@ func (r *reader) locate(f *found, entryKey []byte) error {
 // entry appends the index entry for entryKey to dst. With Options.Background it gives up after slowAfter, so that the
 // caller is not blocked by a hanging disk.
 func (r *reader) entry(ix *index, dst, entryKey []byte) ([]byte, error) {
-	if r.home.reads == nil || !ix.filter.mayHave(entryKey) {
+	if r.home.reads == nil || !ix.filter.mayHave(entryKey) && !ix.filter.mayBeJoint(entryKey) {
 		return ix.get(dst, entryKey)
 	}
 	key := bytes.Clone(entryKey)

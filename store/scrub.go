@@ -58,7 +58,9 @@ func (s *scrubber) verifySome(ix *index) {
 			s.next = e.key
 			return
 		}
-		done += s.verifyEntry(ix, e)
+		for _, part := range e.parts() {
+			done += s.verifyEntry(ix, part)
+		}
 	}
 	s.next = rest
 }

@@ -37,7 +37,11 @@ func (s storedInfos) renew(hash object.Hash, v object.Version, change func(*info
 		case !change(&e):
 			return nil
 		}
-		return ix.renew(entryKey, &e)
+		var first location
+		if ix.filter.mayBeJoint(entryKey) {
+			first, _ = s.reader.indexed(hash, v, 0)
+		}
+		return ix.renew(entryKey, &e, first)
 	})
 }
 
@@ -46,7 +50,7 @@ func (s storedInfos) drop(hash object.Hash, v object.Version) error {
 		if !isVersion(e.version, v) {
 			return nil
 		}
-		return ix.delete(entryKey)
+		return ix.drop(entryKey)
 	})
 	if errors.Is(err, ErrMiss) {
 		return nil

@@ -48,6 +48,11 @@ func (r *reader) lastVersion(hash object.Hash) (v object.Version, ok bool) {
 	from := append([]byte{chunkPrefix}, hash[:]...)
 	to := append(bytes.Clone(from), bytes.Repeat([]byte{0xff}, chunkKeyBytes)...)
 	var last location
+	if both, _ := ix.jointParts(infoKey(nil, hash)); both != nil {
+		v, _ = parseChunkKey(both[1].key)
+		last, _ = parseLocation(both[1].value)
+		ok = true
+	}
 	err := ix.use(func(db engine) error {
 		it, err := db.newIterator(from, to)
 		if err != nil {
