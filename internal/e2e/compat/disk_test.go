@@ -3,6 +3,7 @@ package compat
 import (
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -20,7 +21,8 @@ const (
 )
 
 // disks passes one disk from build to build. Each build must find everything that the earlier
-// ones wrote, without asking S3, and must serve nothing that was purged. Then it adds more.
+// ones wrote, without asking S3, and must serve nothing that was purged or replaced. Then it adds more.
+// After a rollback, the release may fetch small objects again, because it cannot read joint index entries.
 func (l *lab) disks(t *testing.T) {
 	l.passOn(t, newDisk(t), func() {})
 }
@@ -45,7 +47,7 @@ func (l *lab) passOn(t *testing.T, d *disk, check func()) {
 			n.t = t
 			n.start(b)
 			n.serves(1)
-			d.holds()
+			d.holds(round > 0 && b == l.release)
 			d.fill(round)
 			check()
 			n.stop()
@@ -66,6 +68,8 @@ type disk struct {
 	ranged pattern.Object
 	// purged are the objects of which the disk has an older version than S3.
 	purged []pattern.Object
+	// replaced is a small object of which each build fetches a new version, without a purge.
+	replaced pattern.Object
 }
 
 func newDisk(t *testing.T) *disk {
@@ -106,6 +110,7 @@ func (d *disk) fill(round int) {
 		d.store(o)
 		d.kept = append(d.kept, o)
 	}
+	d.replace(round)
 	for i, order := range []string{
 		`{"bucket": "purged", "key": "0/%d"}`, `{"bucket": "purged", "prefix": "1/%d"}`,
 		`{"bucket": "purged", "tags": ["2/%d"]}`, `{"bucket": "emptied"}`,
@@ -125,6 +130,17 @@ func (d *disk) fill(round int) {
 	}
 }
 
+// replace makes the node find a new version of an object that earlier builds have stored.
+func (d *disk) replace(round int) {
+	d.t.Helper()
+	d.replaced = pattern.Object{Bucket: "kept", Key: "replaced", Version: strconv.Itoa(round), Size: 5000}
+	d.s3.Put(d.replaced, s3test.Meta{})
+	response := d.get(d.replaced, "Cache-Control", "no-cache")
+	defer response.Body.Close()
+	_, err := d.replaced.CheckReader(response.Body, 0, d.replaced.Size)
+	testkit.Must(d.t, err)
+}
+
 // put stores the first version of an object in S3, tagged with its name.
 func (d *disk) put(bucket, key string, size int64) pattern.Object {
 	o := pattern.Object{Bucket: bucket, Key: key, Version: "1", Size: size}
@@ -140,7 +156,7 @@ func (d *disk) store(o pattern.Object) {
 }
 
 // holds checks that the disk has the expected contents, and nothing else.
-func (d *disk) holds() {
+func (d *disk) holds(isRollback bool) {
 	d.t.Helper()
 	d.s3.Forget()
 	for _, o := range d.heads { // today's build would confirm a HEAD, because the bytes are missing
@@ -150,11 +166,23 @@ func (d *disk) holds() {
 			d.t.Errorf("%s: the info of %s gives a %s, %s", d.running.name, o.Key, response.Status, got)
 		}
 	}
+	var small []pattern.Object
 	for _, o := range d.kept {
-		d.read(o, "HIT")
+		if isRollback && 0 < o.Size && o.Size <= hotMost {
+			small = append(small, o)
+		} else {
+			d.read(o, "HIT")
+		}
 	}
 	for _, r := range d.s3.Requests() {
 		d.t.Errorf("%s asked S3 for what was on the disk: %v", d.running.name, r)
+	}
+	for _, o := range small {
+		d.read(o, "")
+		testkit.Until(d.t, o.Key+" is on the disk again", func() bool { return d.stored(o) })
+	}
+	if d.replaced.Key != "" {
+		d.read(d.replaced, "")
 	}
 	for _, o := range d.purged {
 		d.read(o, "MISS")
