@@ -48,6 +48,9 @@ func TestASmallObjectHasOneIndexEntry(t *testing.T) {
 			testkit.Must(t, d.Renew(o.key(), o.version(), o.info().Validated.Add(time.Hour), o.purgeIndex()))
 			check("after a renewal")
 			o = newThing("k", "next", size)
+			if d.Has(o.key(), o.version(), 0) {
+				t.Errorf("%d bytes: got a chunk of a version that was never stored, want none", size)
+			}
 			if size <= HotMax {
 				o.put(t, d.Store)
 				check("after a new version")
