@@ -76,6 +76,7 @@ func newDisk(t *testing.T) *disk {
 	s3 := s3test.Start(t)
 	n := newNode(t, 0, "server: {address: "+address(0)+", drain: 0s}\n",
 		bucketAt(s3, "kept")+bucketAt(s3, "purged")+bucketAt(s3, "emptied"))
+	n.configure("default: 24h}", "default: 24h}, client_cache_control: true")
 	return &disk{node: n, s3: s3}
 }
 
