@@ -316,10 +316,10 @@ linters:
           files: ["$all", "!$test", "!${base-path}/internal/config/*.go", "!${base-path}/deploy/docker/chart.go"]
           list-mode: lax
           deny: [{pkg: github.com/goccy/go-yaml, desc: the configuration belongs to config}]
-        groupcache:
+        lru:
           files: ["$all", "!$test", "!${base-path}/internal/lib/cache/*.go"]
           list-mode: lax
-          deny: [{pkg: github.com/golang/groupcache, desc: small caches belong to cache}]
+          deny: [{pkg: github.com/hashicorp/golang-lru, desc: small caches belong to cache}]
         kong:
           files: ["$all", "!$test", "!${base-path}/cmd/**/*.go", "!${base-path}/{bench,internal/testkit,internal/e2e}/**"]
           list-mode: lax
@@ -361,6 +361,9 @@ linters:
       - path: _test\.go
         linters: [lll]
         source: '^.{0,140}$'
+      # s3client.converted hands the body to its result, whose user closes it.
+      - linters: [bodyclose]
+        source: 'converted\('
       # A struct tag cannot be broken.
       - linters: [lll]
         source: '`[a-z]+:"'

@@ -4,7 +4,7 @@
 #
 # Only this machine can reach the ports. All secrets here are for trying it out: to use the cluster for
 # more, set GOSSIP_KEY, ADMIN_TOKEN, S3_ACCESS_KEY, S3_SECRET_KEY and REDIS_SECRET in a file named .env.
-# deploy/compose/rookery.yaml chooses a lifetime of an hour for the objects, so S3 clients get hits too.
+# deploy/compose/rookery.yaml gives the objects a TTL of an hour.
 # docs/start/install.md, "With Docker Compose", tells how to add nodes, purge and stop.
 name: rookery
 

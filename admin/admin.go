@@ -6,6 +6,18 @@
 // requires a token. Its figures come from the functions in Options. Its only
 // state is the S3 events that are recent or in progress. An invalid request is refused:
 // it never purges more than its sender meant.
+//
+// The admin token's hash is compared in constant time, and a refused token is logged without its text. With
+// admin.tls.client_ca, sessions are not resumed, so a removed CA is refused at once. The command line follows no
+// redirect and uses no proxy.
+//
+// An operator's JWT without permission gets 403 for an object, cached or not, and 404 for a prewarming task.
+//
+// A bucket counts as refusing if over half of its responses in the last minute were errors, and the nodes together have
+// sent at least 20 errors in five minutes.
+//
+// A poll of the tail returns up to 1,000 lines from each node and 4,000 in all. "rookery tail" polls twice a second,
+// the web UI once, and a viewer is dropped after 10 s without a poll.
 package admin
 
 import (
@@ -83,6 +95,10 @@ type Options struct {
 	PurgeLog PurgeLog
 	// Folder lists a page of a folder, and may wait for S3; nil where that is not possible.
 	Folder func(context.Context, FolderQuery) (Folder, error)
+	// HasBucket asks S3 whether it has a bucket that object.Every stands for; nil where that is not possible.
+	HasBucket func(ctx context.Context, bucket string) (bool, error)
+	// Stopped returns the nodes that have drained lately, and are no members any more; nil for none.
+	Stopped func() []StoppedNode
 	// Find asks the nodes what they have cached of an object; nil where that is not possible.
 	Find prewarm.Finder
 	// Prewarm has the tasks that fill the cache; nil where that is not possible.
@@ -120,6 +136,9 @@ func New(opts Options) http.Handler {
 	}
 	if h.AdviceSettings == nil {
 		h.AdviceSettings = func(string) (s advice.Settings, ok bool) { return s, false }
+	}
+	if h.Stopped == nil {
+		h.Stopped = func() []StoppedNode { return nil }
 	}
 	h.Savings = visibleSavings(opts.Savings)
 	h.endpoints = []endpoint{
@@ -221,7 +240,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	notFound := func(w http.ResponseWriter) caller {
-		writeError(w, http.StatusNotFound, codeNotFound, "no such path on the admin listener: "+r.URL.Path)
+		writeError(w, http.StatusNotFound, codeNotFound, "no such path on the admin port: "+r.URL.Path)
 		return caller{token: tokenNone}
 	}
 	if !strings.HasPrefix(r.URL.Path, "/admin/") {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"net/http"
+	"strings"
 )
 
 // The codes of error answers. Machines may compare them; messages may change.
@@ -23,7 +24,6 @@ const (
 	codeCouncilAlive     = "council_alive"
 	codeNoCouncil        = "no_council"
 	codeUnavailable      = "unavailable"
-	codeReloading        = "reload_under_way"
 	codeRefused          = "configuration_refused"
 	codeTooMany          = "too_many_tasks"
 	codeUnknownTask      = "unknown_task"
@@ -42,7 +42,12 @@ type FailureDetail struct {
 }
 
 func writeError(w http.ResponseWriter, status int, code, message string) {
-	writeJSON(w, status, Failure{Error: FailureDetail{Code: code, Message: message}})
+	writeJSON(w, status, Failure{Error: FailureDetail{Code: code, Message: plainly(message)}})
+}
+
+// plainly replaces Go's words for a timeout in the text of an error.
+func plainly(text string) string {
+	return strings.ReplaceAll(text, "context deadline exceeded", "no response in time")
 }
 
 // writeJSON answers with v. It encodes v completely before it writes, so a client never

@@ -166,6 +166,7 @@ func TestEventKinds(t *testing.T) {
 		"ObjectTagging:Put": true, "ObjectTagging:Delete": true, "ObjectAcl:Put": true,
 		"LifecycleTransition": true, "IntelligentTiering": true, "ReducedRedundancyLostObject": true,
 		"Replication:OperationMissedThreshold": true, "s3:ObjectAccessed:Get": false, "ObjectCreatedX:Put": true,
+		"s3:MultipartUpload:UploadPart": false, "MultipartUpload:Abort": false,
 	} {
 		before := len(c.orders())
 		v := events(t, url, records(record(name, "k", "")))

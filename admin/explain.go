@@ -19,7 +19,10 @@ type Explanation struct {
 	// CachedStatus is 404 or 403 with StateError, and otherwise 0.
 	CachedStatus int    `json:"cached_status,omitempty"`
 	Text         string `json:"text"` // the state for people
-	// NextReads has a prediction for each kind of client.
+	// Change says for people how the object at S3 differs from what the nodes have stored; "" if it does not.
+	Change string `json:"change,omitempty"`
+	// NextReads has a prediction for each ClientKind. Where both are the same, so are their texts. If the bucket
+	// compresses the object, one for each encoding follows, whose Client is the encoding.
 	NextReads []NextRead `json:"next_reads"`
 	// S3Status is the status of the HEAD that was sent for this explanation; 0 if none was.
 	S3Status int `json:"s3_status,omitempty"`
@@ -27,7 +30,7 @@ type Explanation struct {
 	Headers map[string][]string `json:"headers"`
 	// Reasons is empty if nothing keeps reads from being hits.
 	Reasons []CacheReason `json:"reasons"`
-	// Warnings are about a name that looks like a mistake.
+	// Warnings are about a name that looks like a mistake, unless an object has it.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
@@ -43,20 +46,19 @@ const (
 	StateUnknown    CacheState = "unknown" // an owner has not answered
 )
 
-// ClientKind is a kind of client with its own rules of freshness.
+// ClientKind says whether a client requests the object's checksums. If the cache lacks them, that needs a request.
 type ClientKind string
 
 // The kinds of client.
 const (
-	S3Client   ClientKind = "s3"   // S3 confirms its reads unless a lifetime is chosen
-	HTTPClient ClientKind = "http" // such as a browser
+	WithChecksums    ClientKind = "s3"   // such as AWS's SDKs
+	WithoutChecksums ClientKind = "http" // such as a browser
 )
 
 // NextRead predicts the response to the next GET of a whole object, without conditions, from a client that may read it.
 type NextRead struct {
 	Client ClientKind `json:"client"`
-	// XCache and Status are those of the response. They are zero if the response cannot be predicted. XCache is MISS
-	// even if only a later extent is missing, although the header may then describe the first one.
+	// XCache and Status are those of the response. They are zero if the response cannot be predicted.
 	XCache string `json:"x_cache"`
 	Status int    `json:"status,omitempty"`
 	Text   string `json:"text"` // all this for people
@@ -98,8 +100,10 @@ func (h *handler) explain(w http.ResponseWriter, r *http.Request) {
 	defer cancel()
 	v := h.Explain(ctx, key)
 	v.Key, v.Reasons, v.NextReads = key.String(), listed(v.Reasons), listed(v.NextReads)
-	names := h.addressing(ctx, key.Bucket)
-	v.Warnings = append(blankWarnings(false, key.Name), names.keyWarnings([]string{key.Name})...)
+	if exists := v.S3Status == http.StatusOK || v.Cached; !exists {
+		names := h.addressing(ctx, key.Bucket)
+		v.Warnings = append(blankWarnings(false, key.Name), names.keyWarnings([]string{key.Name})...)
+	}
 	if v.Headers == nil {
 		v.Headers = map[string][]string{}
 	}

@@ -61,7 +61,7 @@ func (h *handler) folder(w http.ResponseWriter, r *http.Request) {
 		return
 	case !allowed(r.Context(), auth.List, q.Bucket, q.Prefix):
 		writeError(w, http.StatusForbidden, codeForbidden,
-			"the access rules of bucket "+q.Bucket+" do not allow your token to list this folder")
+			"the access rules of bucket "+q.Bucket+" do not allow your token to list this prefix")
 		return
 	case h.Folder == nil:
 		refuse(w, http.StatusServiceUnavailable, codeUnavailable, "this node cannot list objects")

@@ -25,12 +25,14 @@ type Health struct {
 	Followed []Followed `json:"followed,omitempty"`
 }
 
-// Followed says whether a node follows the changes of a bucket's store, and so uses the bucket's lifetimes.
+// Followed says whether a node follows the changes of a bucket's store, and so uses the bucket's TTLs.
 type Followed struct {
 	Bucket     string    `json:"bucket"`
 	IsFollowed bool      `json:"followed"`
 	Since      time.Time `json:"since"`            // when IsFollowed last changed
 	Reason     string    `json:"reason,omitempty"` // why the bucket is not followed
+	// IsSampleOnly says that the nodes cannot verify the bucket's notifications, so only a sample shows lost events.
+	IsSampleOnly bool `json:"sample_only,omitempty"`
 }
 
 // Ready is the answer of GET /ready: whether clients may use this node. The status is 503

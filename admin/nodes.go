@@ -7,12 +7,20 @@ import (
 
 // Nodes is the answer of GET /admin/nodes: the state of every node, from the node itself.
 type Nodes struct {
-	Nodes []NodeView `json:"nodes"`
+	Nodes   []NodeView    `json:"nodes"`
+	Stopped []StoppedNode `json:"stopped,omitempty"`
 	// Refusing lists the buckets that have refused most of their recent requests, on all nodes together.
 	Refusing []Refusing `json:"refusing,omitempty"`
 	// Warnings are the other problems of the cluster that no node's health has, as sentences.
 	Warnings []string `json:"warnings,omitempty"`
 	Expect   int      `json:"expect,omitempty"` // cluster.expect
+}
+
+// StoppedNode is a node that has drained within the last day, and has not returned.
+type StoppedNode struct {
+	Name string    `json:"name"`
+	Zone string    `json:"zone"`
+	At   time.Time `json:"at"`
 }
 
 // NodeView is one member of the cluster.
@@ -66,9 +74,23 @@ type S3Bucket struct {
 	// Fault is S3's answer while a setting is wrong, such as the bucket's name or region.
 	// The node's health has the cure.
 	Fault string `json:"fault,omitempty"`
-	// DeniesReads says that S3 has denied nearly all of the node's latest reads.
+	// DeniesReads says that S3 has denied nearly all of the node's latest reads, within the last minute.
 	DeniesReads bool `json:"denies_reads,omitempty"`
+	// State sums up the fields above, and the node's requests of the last minute.
+	State S3State `json:"state,omitempty"`
+	// LastResponse is when S3 last responded without a failure of its own; zero if it never has.
+	LastResponse time.Time `json:"last_response,omitzero"`
 }
+
+// S3State says how S3 has responded to a node in the last minute.
+type S3State string
+
+// The states of S3.
+const (
+	S3Available S3State = "available"
+	S3Failing   S3State = "failing" // the last request has failed, or S3Bucket names a fault
+	S3Unknown   S3State = "unknown" // the node has sent no request
+)
 
 // Traffic counts the answers to clients since the node started.
 type Traffic struct {
@@ -106,7 +128,7 @@ func (h *handler) nodes(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	writeJSON(w, http.StatusOK, Nodes{
-		Nodes: listed(all), Refusing: refusingBuckets(all), Expect: h.Expect,
+		Nodes: listed(all), Stopped: h.Stopped(), Refusing: refusingBuckets(all), Expect: h.Expect,
 		Warnings: append(fewerNodes(all, h.Expect, h.councilView().Voters), deniedBuckets(all)...),
 	})
 }

@@ -25,7 +25,7 @@ func fewerNodes(nodes []NodeView, expect int, voters []string) []string {
 	return []string{text + " To do: start the missing nodes, or lower `cluster.expect`."}
 }
 
-// deniedBuckets warns of each bucket whose S3 denies nearly all reads of some nodes.
+// deniedBuckets warns of each bucket whose S3 has denied nearly all of the latest reads of some nodes.
 func deniedBuckets(nodes []NodeView) (warnings []string) {
 	denied := map[string][]string{}
 	for _, n := range nodes {
@@ -39,9 +39,9 @@ func deniedBuckets(nodes []NodeView) (warnings []string) {
 		}
 	}
 	for _, bucket := range slices.Sorted(maps.Keys(denied)) {
-		warnings = append(warnings, fmt.Sprintf("S3 denies nearly all misses of bucket %s on %s. "+
-			"To do: check the nodes' rights with `rookery check --connect`, and see the names and S3's message in "+
-			"`rookery tail --status 403`. Without s3:ListBucket, S3 also denies reads of missing objects.",
+		warnings = append(warnings, fmt.Sprintf("S3 has denied nearly all misses of bucket %s on %s in the last "+
+			"minute. To do: check the nodes' permissions with `rookery check --connect`, and see the keys and S3's "+
+			"message in `rookery tail --status 403`. Without s3:ListBucket, S3 also denies reads of missing objects.",
 			bucket, strings.Join(denied[bucket], ", ")))
 	}
 	return warnings

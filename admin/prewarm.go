@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/prewarm"
+	"rookery/internal/purge"
 )
 
 const prewarmPath = "/admin/cache/prewarm"
@@ -41,9 +42,17 @@ type PrewarmTask struct {
 
 // taskView adds the warnings to a task. keys are the first keys of its request, if they are still known.
 func (h *handler) taskView(ctx context.Context, t *prewarm.Task, keys []string) PrewarmTask {
+	t.Reason = plainly(t.Reason)
+	for i := range t.Errors {
+		t.Errors[i].Error = plainly(t.Errors[i].Error)
+	}
+	q := prewarmRequest{order: t.Order, firstKeys: keys}
+	if t.Listed.Objects > 0 { // a prefix that matches names is no mistake
+		q.order.Prefix = ""
+	}
 	return PrewarmTask{Task: *t, Warnings: slices.Concat(
-		blankWarnings(true, t.Prefix), blankWarnings(false, keys...),
-		h.prewarmWarnings(ctx, &prewarmRequest{order: t.Order, firstKeys: keys}), resultWarnings(t),
+		blankWarnings(true, q.order.Prefix), blankWarnings(false, keys...),
+		h.prewarmWarnings(ctx, &q), resultWarnings(t),
 	)}
 }
 
@@ -54,6 +63,9 @@ func resultWarnings(t *prewarm.Task) (warnings []string) {
 		warnings = append(warnings, "no object matches the patterns")
 	case isEmpty && t.Prefix != "":
 		warnings = append(warnings, fmt.Sprintf("no name in the bucket begins with %q", t.Prefix))
+	}
+	if t.Failed > 0 {
+		warnings = append(warnings, fmt.Sprintf("%d of %d objects could not be read", t.Failed, t.Listed.Objects))
 	}
 	if t.Refused > 0 {
 		warnings = append(warnings, fmt.Sprintf("%d of %d objects may not be cached, so each read of them goes to S3",
@@ -91,7 +103,12 @@ func (h *handler) prewarm(w http.ResponseWriter, r *http.Request) {
 		h.Log.Error("starting to prewarm failed", "bucket", q.order.Bucket, "err", err)
 		writeError(w, http.StatusServiceUnavailable, codeUnavailable, err.Error())
 	default:
-		writeJSON(w, http.StatusAccepted, h.taskView(r.Context(), &task, q.firstKeys))
+		v, prefix := h.taskView(r.Context(), &task, q.firstKeys), task.Prefix
+		scope := purge.Scope{Kind: purge.Prefix, Bucket: task.Bucket, Name: prefix}
+		if len(v.Warnings) > 0 && prefix != "" && h.isListed(r.Context(), scope) {
+			v.Warnings = resultWarnings(&task)
+		}
+		writeJSON(w, http.StatusAccepted, v)
 	}
 }
 

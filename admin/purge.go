@@ -33,8 +33,8 @@ type Purge struct {
 	Complete bool        `json:"complete"`
 	Pending  []string    `json:"pending"` // the nodes that the purge waits for
 	Nodes    []PurgeNode `json:"nodes"`
-	// AlsoPurged and LeftOut name the other buckets that show the objects, by whether the sender's token covers them.
-	// Only the answer to a purge request has these fields and Warnings.
+	// AlsoPurged and LeftOut name the other buckets that show the objects at the same store, by whether the sender's
+	// token covers them. Only the answer to a purge request has AlsoPurged.
 	AlsoPurged []string `json:"also_purged,omitempty"`
 	LeftOut    []string `json:"left_out,omitempty"`
 	// Warnings are about buckets that were left out, and about names that look like mistakes.
@@ -106,12 +106,11 @@ func (h *handler) order(w http.ResponseWriter, r *http.Request, request *purgeRe
 		h.councilFailed(w, fmt.Sprintf("purge %q", request.order.ID), err)
 		return
 	}
-	h.recordPurge(r, &request.order)
 	h.Log.Info("purge", "id", report.ID, "number", report.Number, "complete", report.Complete, "remote", r.RemoteAddr)
 	v := purgeView(withID(report, request.order.ID), h.Cluster().Members)
 	v.AlsoPurged, v.LeftOut = others.purged, others.leftOut
-	scopes := request.order.Scopes
-	v.Warnings = slices.Concat(others.warnings(), blanksInScopes(scopes), h.purgeWarnings(r.Context(), scopes))
+	v.Warnings = append(others.warnings(), h.likelyMistakes(r.Context(), request.order.Scopes)...)
+	h.recordPurge(r, &request.order, &v)
 	writePurge(w, &v)
 }
 
@@ -146,12 +145,15 @@ func (h *handler) progress(w http.ResponseWriter, r *http.Request) {
 		h.councilFailed(w, fmt.Sprintf("purge %q", id), err)
 		return
 	}
+	logged := report.ID
 	report = withID(report, id)
 	sees := sight(r.Context())
 	if slices.ContainsFunc(report.Order.Scopes, func(s purge.Scope) bool { return s.Name != "" && !sees(s.Bucket) }) {
 		report.Order.Scopes = nil
 	}
-	writePurge(w, new(purgeView(report, h.Cluster().Members)))
+	v := purgeView(report, h.Cluster().Members)
+	h.addReservations(r.Context(), &v, logged)
+	writePurge(w, &v)
 }
 
 func writePurge(w http.ResponseWriter, v *Purge) {

@@ -12,13 +12,14 @@ import (
 
 // otherEntries is what a purge of one bucket means for the other entries of the configuration that show its objects.
 type otherEntries struct {
-	orders  []purge.Order // at most one for each entry
-	purged  []string
-	leftOut []string // the sender's token does not cover these
+	orders []purge.Order // at most one for each entry
+	purged []string      // of the same store
+	// The sender's token does not cover these entries, which are of the same store and at another endpoint.
+	leftOut, elsewhere []string
 }
 
-// otherEntries extends an order whose scopes are in one bucket. Like writes, it compares only the buckets' names at
-// S3, because a store can have several endpoints.
+// otherEntries extends an order whose scopes are in one bucket. An entry at another endpoint usually shows another
+// store's bucket of the same name. But a store can have several endpoints, so that entry revalidates its objects.
 func (s *Settings) otherEntries(ctx context.Context, o *purge.Order) (e otherEntries) {
 	own, ok := s.views.Of(o.Scopes[0].Bucket)
 	if !ok {
@@ -30,15 +31,18 @@ func (s *Settings) otherEntries(ctx context.Context, o *purge.Order) (e otherEnt
 		if len(scopes) == 0 {
 			continue
 		}
-		isServed := !s.views.Hides(other.Name)
+		isServed, sharesStore := !s.views.Hides(other.Name), s.stores.SharesStore(own.Name, other.Name)
 		if isForeign(ctx, other.Name) {
-			if isServed {
+			if isServed && sharesStore {
 				e.leftOut = append(e.leftOut, other.Name)
+			} else if isServed {
+				e.elsewhere = append(e.elsewhere, other.Name)
 			}
 			continue
 		}
-		e.orders = append(e.orders, orderBeside(o, scopes, s.stores.SharesStore(own.Name, other.Name)))
-		if isServed && sees(own.Name) && sees(other.Name) { // the name tells something about both prefixes
+		e.orders = append(e.orders, orderBeside(o, scopes, sharesStore))
+		maySee := sees(own.Name) && sees(other.Name) // the name tells something about both prefixes
+		if isServed && sharesStore && maySee {
 			e.purged = append(e.purged, other.Name)
 		}
 	}
@@ -75,7 +79,9 @@ func scopesIn(other, own *object.View, scopes []purge.Scope) (translated []purge
 func orderBeside(o *purge.Order, scopes []purge.Scope, sharesStore bool) purge.Order {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q %t %q", o.ID, o.Soft, scopes))
 	beside := purge.Order{ID: fmt.Sprintf("!entry-%x", sum[:16]), Scopes: scopes, Soft: o.Soft}
-	if !sharesStore { // its event streams must not learn the names of another store's objects
+	if !sharesStore {
+		beside.ID = fmt.Sprintf("%s%x", purge.RevalidationID, sum[:16])
+		// Its event streams must not learn the names of another store's objects.
 		beside.Details = slices.Repeat([]purge.Details{{Cause: purge.Quiet}}, len(scopes))
 	}
 	return beside
@@ -85,6 +91,10 @@ func (e *otherEntries) warnings() (warnings []string) {
 	for _, name := range e.leftOut {
 		warnings = append(warnings, fmt.Sprintf("the bucket %q shows these objects too, and was not purged, "+
 			"because your token does not cover it", name))
+	}
+	for _, name := range e.elsewhere {
+		warnings = append(warnings, fmt.Sprintf("the bucket %q has the same name at another endpoint, and your token "+
+			"does not cover it: if both endpoints lead to one store, purge it too", name))
 	}
 	return warnings
 }

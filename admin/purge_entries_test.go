@@ -140,3 +140,28 @@ func TestAnEntryOfAnotherStoreGetsNoEventOfAPurge(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEntryAtAnotherEndpointOnlyRevalidates(t *testing.T) {
+	stores := object.StoreViews{
+		{View: overlapping[0], Store: "minio:9000", Origin: 1},
+		{View: overlapping[1], Store: object.AWS, Origin: 2},
+		{View: overlapping[2], Store: object.AWS, Origin: 3},
+	}
+	for _, scope := range []string{``, `,"key":"ann/a"`, `,"prefix":"ann/"`, `,"tags":["v1"]`} {
+		c := newCouncil()
+		send, body := purgeEntries(t, c, overlapping[:3], stores), `{"bucket":"users"`+scope+`}`
+		if got := send(token, body); !slices.Equal(got.AlsoPurged, []string{"ann"}) {
+			t.Errorf("%s: the response adds %q, want ann", body, got.AlsoPurged)
+		}
+		for i, want := range []bool{true, false, false} {
+			if o := c.batches[0][i]; strings.HasPrefix(o.ID, purge.RevalidationID) != want || o.Soft {
+				t.Errorf("%s: got %+v, want a hard order that only revalidates: %t", body, o, want)
+			}
+		}
+		got := send("ci", body)
+		if len(c.batches[1]) != 2 || got.LeftOut != nil || len(got.Warnings) != 1 {
+			t.Errorf("%s: a limited token gets %+v and %s, want only a warning of all",
+				body, got, scopesOf(c.batches[1]))
+		}
+	}
+}

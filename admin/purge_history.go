@@ -33,21 +33,33 @@ type PastPurge struct {
 
 const defaultPurges = 20
 
-// recordPurge adds an order that the council has accepted to the history.
-func (h *handler) recordPurge(r *http.Request, o *purge.Order) {
+// recordPurge adds an order that the council has accepted to the history, with the reservations of its result.
+func (h *handler) recordPurge(r *http.Request, o *purge.Order, result *Purge) {
 	if h.PurgeLog == nil {
 		return
 	}
-	v := viewerOf(r.Context())
-	if v == nil {
-		h.PurgeLog.Record(history.NewPurge(o, h.Now(), nil))
+	var operator *string
+	if v := viewerOf(r.Context()); v != nil {
+		operator = &v.subject
+	}
+	p := history.NewPurge(o, h.Now(), operator)
+	p.Token = tokenOf(r.Context())
+	p.SetReservations(result.LeftOut, result.Warnings)
+	h.PurgeLog.Record(p)
+}
+
+// addReservations gives a complete purge its LeftOut and Warnings from the history. logged is its id in the council.
+func (h *handler) addReservations(ctx context.Context, v *Purge, logged string) {
+	if h.PurgeLog == nil || !v.Complete {
 		return
 	}
-	p := history.NewPurge(o, h.Now(), &v.subject)
-	if v.named != nil {
-		p.Token = v.named.Name
+	limited, cancel := context.WithTimeout(ctx, lookupWait)
+	defer cancel()
+	past, _ := h.PurgeLog.Newest(limited, history.MaxPurges) // other nodes have copies of a silent node's purges
+	i := slices.IndexFunc(past, func(p history.Purge) bool { return loggedID(p.Token, p.ID) == logged })
+	if i >= 0 && sight(ctx)(past[i].Bucket) {
+		v.LeftOut, v.Warnings = past[i].LeftOut, past[i].Warnings
 	}
-	h.PurgeLog.Record(p)
 }
 
 func (h *handler) purgeHistory(w http.ResponseWriter, r *http.Request) {
@@ -68,6 +80,9 @@ func (h *handler) purgeHistory(w http.ResponseWriter, r *http.Request) {
 		hidden := p.Count > 0 && !sees(p.Bucket)
 		if hidden {
 			p.ID, p.Names = "", []string{}
+		}
+		if len(p.Warnings) > 0 && !sees(p.Bucket) {
+			p.LeftOut, p.Warnings = nil, nil
 		}
 		v.Purges = append(v.Purges, PastPurge{Purge: p, Hidden: hidden})
 	}

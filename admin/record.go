@@ -10,8 +10,8 @@ import (
 
 // These replace the token's fingerprint in the audit log if the request had no valid token.
 const (
-	tokenNone    = "none"
-	tokenRefused = "refused"
+	tokenNone    = audit.TokenNone
+	tokenRefused = audit.TokenRefused
 )
 
 // fingerprint identifies a token without revealing it.

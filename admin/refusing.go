@@ -6,8 +6,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-
-	"rookery/internal/obs/history"
 )
 
 // Anybody who reaches the clients' port can cause errors. A bucket that refuses most requests is therefore shown only
@@ -39,7 +37,8 @@ type S3Denials struct {
 	Clients uint64 `json:"clients"` // S3 has denied a request that the client has signed
 }
 
-// Refusing is a bucket that has answered more than half of its recent requests with errors, and still does.
+// Refusing is a bucket that has answered more than half of its requests in the last minute with errors. Responses,
+// Errors and Status are those of the last five minutes.
 type Refusing struct {
 	// Bucket is "" for requests that reached no bucket. Responses then counts those of all buckets too.
 	Bucket    string `json:"bucket"`
@@ -47,6 +46,8 @@ type Refusing struct {
 	Errors    uint64 `json:"errors"`
 	Status    int    `json:"status"` // the most frequent one among the errors
 	Text      string `json:"text"`   // all this for people, and what to look at
+
+	LastMinute ErrorShare `json:"last_minute"`
 }
 
 // refusingBuckets adds up the recent responses of all nodes.
@@ -71,7 +72,8 @@ func refusingBuckets(nodes []NodeView) (refusing []Refusing) {
 	responses[""] = all
 	for _, bucket := range slices.Sorted(maps.Keys(errors)) {
 		r := newRefusing(bucket, responses[bucket], errors[bucket])
-		if r.Errors >= leastErrors && 2*r.Errors > r.Responses && stillRefuses(nodes, bucket) {
+		r.LastMinute = lastMinute(nodes, bucket)
+		if r.Errors >= leastErrors && 2*r.LastMinute.Errors > r.LastMinute.Responses {
 			r.Text = r.describe(nodes)
 			refusing = append(refusing, r)
 		}
@@ -79,9 +81,8 @@ func refusingBuckets(nodes []NodeView) (refusing []Refusing) {
 	return refusing
 }
 
-// stillRefuses reports whether most of a bucket's responses in the last minute were errors too.
-func stillRefuses(nodes []NodeView, bucket string) bool {
-	var sum ErrorShare
+// lastMinute adds up a bucket's responses in the last minute.
+func lastMinute(nodes []NodeView, bucket string) (sum ErrorShare) {
 	for _, n := range nodes {
 		if n.Status == nil {
 			continue
@@ -96,7 +97,8 @@ func stillRefuses(nodes []NodeView, bucket string) bool {
 			}
 		}
 	}
-	return 2*sum.Errors > sum.Responses
+	sum.Responses = max(sum.Responses, sum.Errors) // as in newRefusing
+	return sum
 }
 
 func newRefusing(bucket string, responses uint64, errors map[int]uint64) Refusing {
@@ -113,17 +115,17 @@ func newRefusing(bucket string, responses uint64, errors map[int]uint64) Refusin
 
 // describe returns the text for people.
 func (r *Refusing) describe(nodes []NodeView) string {
-	subject, hint := "Bucket "+r.Bucket+" refuses most requests", hintFor(r.Status)
+	subject, hint := "Bucket "+r.Bucket+" has refused most requests", hintFor(r.Status)
 	switch {
 	case r.Bucket == "":
-		subject, hint = "The nodes refuse most requests before they reach a bucket", unroutedHintFor(r.Status)
+		subject, hint = "The nodes have refused most requests before they reached a bucket", unroutedHintFor(r.Status)
 	case r.Status == http.StatusUnauthorized, r.Status == http.StatusForbidden:
 		hint = r.denialHint(nodes)
 	case r.Status == http.StatusBadGateway, r.Status == http.StatusServiceUnavailable:
 		hint = cmp.Or(r.credentialsHint(nodes), hint)
 	}
-	return fmt.Sprintf("%s: %d of %d in the last %.0f minutes, most often with status %d. To do: %s.",
-		subject, r.Errors, r.Responses, history.RecentSpan.Minutes(), r.Status, hint)
+	return fmt.Sprintf("%s: %d of %d in the last minute, most often with status %d. To do: %s.",
+		subject, r.LastMinute.Errors, r.LastMinute.Responses, r.Status, hint)
 }
 
 // denialHint says whether S3 or the nodes have decided on most responses with 401 and 403.
@@ -145,10 +147,10 @@ func (r *Refusing) denialHint(nodes []NodeView) string {
 	tail := fmt.Sprintf("`rookery tail --status %d`", r.Status)
 	switch max(byNodes, ofNode, ofClients) {
 	case ofNode:
-		return "S3 denies the nodes' own requests, so check their rights with `rookery check --connect`, and read " +
-			"S3's message in " + tail + ". Without s3:ListBucket, S3 also denies reads of missing objects"
+		return "S3 denies the nodes' own requests, so check their permissions with `rookery check --connect`, and " +
+			"read S3's message in " + tail + ". Without s3:ListBucket, S3 also denies reads of missing objects"
 	case ofClients:
-		return "S3 refuses the clients' own credentials, so check their keys and their rights at S3. " +
+		return "S3 refuses the clients' own credentials, so check their keys and their permissions at S3. " +
 			tail + " shows the requests"
 	}
 	return "the nodes refuse these clients, not S3, so check the clients' credentials and the bucket's access rules. " +

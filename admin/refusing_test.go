@@ -33,6 +33,7 @@ func TestBucketsThatRefuseMostRequests(t *testing.T) {
 		"repaired":      {nodes: nodes{lately(of("a", 100, statuses{403: 90}), 12, 2)}},
 		"ended":         {nodes: nodes{lately(of("a", 100, statuses{403: 100}), 0, 0)}},
 		"lasting":       {nodes: nodes{lately(of("a", 100, statuses{403: 90}), 3, 2)}, want: []string{"a 403 90/100"}},
+		"just begun":    {nodes: nodes{lately(of("a", 900, statuses{403: 30}), 40, 30)}, want: []string{"a 403 30/900"}, hint: "30 of 40"},
 		"all nodes together": {
 			nodes{of("a", 12, statuses{403: 8, 501: 3}), of("a", 12, statuses{501: 9}), of("busy", 1000, statuses{500: 30})},
 			[]string{"a 501 20/24"},

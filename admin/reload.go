@@ -21,9 +21,6 @@ type LastReload struct {
 	Refused string `json:"refused,omitempty"`
 }
 
-// ErrReloading is returned while another reload runs.
-var ErrReloading = errors.New("another reload is under way")
-
 // reload answers POST /admin/reload: 200 when the new configuration is in use, 422 when it is
 // invalid and the old one stays.
 func (h *handler) reload(w http.ResponseWriter, r *http.Request) {
@@ -36,13 +33,10 @@ func (h *handler) reload(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	done, err := h.Reload(r.Context())
-	switch {
-	case errors.Is(err, ErrReloading):
-		writeError(w, http.StatusConflict, codeReloading, err.Error())
-	case err != nil:
+	if err != nil {
 		writeError(w, http.StatusUnprocessableEntity, codeRefused, err.Error())
-	default:
-		done.Changed = listed(done.Changed)
-		writeJSON(w, http.StatusOK, done)
+		return
 	}
+	done.Changed = listed(done.Changed)
+	writeJSON(w, http.StatusOK, done)
 }

@@ -44,6 +44,7 @@ type Savings struct {
 
 	Total SavingsRow   `json:"total"`
 	Rows  []SavingsRow `json:"rows"`
+	CSV   string       `json:"csv,omitempty"` // the same figures, if the request has with_csv=true
 }
 
 // NodeFault says why a node gave no answer.
@@ -125,7 +126,7 @@ func (h *handler) savings(w http.ResponseWriter, r *http.Request) {
 	now := h.Now()
 	p := parseQuery(r.URL.RawQuery)
 	q := p.savingsQuery(savings.Group(cmp.Or(p.one("by"), string(savings.ByBucket))), now)
-	format := p.one("format")
+	format, withCSV := p.one("format"), p.flag("with_csv")
 	if format != "" && format != "json" && format != "csv" {
 		p.fail(fmt.Errorf("format must be json or csv, not %q", format))
 	}
@@ -142,6 +143,11 @@ func (h *handler) savings(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/csv; charset=utf-8")
 		_ = v.WriteCSV(w) // fails only if the client has disconnected
 		return
+	}
+	if withCSV {
+		var text strings.Builder
+		_ = v.WriteCSV(&text) // a strings.Builder returns no errors
+		v.CSV = text.String()
 	}
 	writeJSON(w, http.StatusOK, v)
 }

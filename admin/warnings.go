@@ -72,7 +72,7 @@ func (h *handler) prewarmWarnings(ctx context.Context, q *prewarmRequest) []stri
 // keyWarnings returns the warnings for the names of objects.
 func (a *addressing) keyWarnings(keys []string) (warnings []string) {
 	if len(keys) > 1 && strings.EqualFold(keys[0], "key") {
-		warnings = append(warnings, fmt.Sprintf("the first key, %q, is taken as a name; "+
+		warnings = append(warnings, fmt.Sprintf("the first key, %q, is taken literally; "+
 			"if it is a header, remove it or use a .csv file", keys[0]))
 	}
 	more := 0
@@ -143,7 +143,7 @@ func (a *addressing) guess(name string, isPrefix bool) guess {
 		g.change(decoded, "is percent-encoded")
 	}
 	if !g.isPrefix && strings.HasSuffix(g.name, "/") {
-		g.change(g.name, "ends like a folder")
+		g.change(g.name, "ends like a prefix")
 		g.isPrefix = true
 	}
 	return g

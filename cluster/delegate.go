@@ -94,6 +94,14 @@ func (c *Cluster) SetRefusesWrites(refuses bool) error {
 	})
 }
 
+// SetPassedLists announces Member.PassedLists. The only error is ErrClosed.
+func (c *Cluster) SetPassedLists(hash uint64) error {
+	return c.update(func(m *meta) error {
+		m.passedLists = hash
+		return nil
+	})
+}
+
 func (c *Cluster) update(edit func(*meta) error) error {
 	c.announce <- struct{}{}
 	defer func() { <-c.announce }()

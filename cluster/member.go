@@ -43,10 +43,11 @@ type Member struct {
 	Disk          [16]byte  // id of its disk; with a new disk it is another member of the council
 	NoVote        bool      // it never becomes a voter of the council
 	RefusesWrites bool      // it cannot take writes, or could not a short while ago
-	ObeysHorizons bool      // as the council's leader, it covers writes that succeed without their purge
 	Weight        float64   // its size in the ring; with 0 it owns nothing
 	OwnsSince     int64     // as ring.Member.Since
 	Complaints    Complaints
+	// PassedLists is a hash of the buckets whose lists the member does not need, or 0 if it announces none.
+	PassedLists uint64
 	// Unfit is the reason why this node does not read from the member, or "".
 	Unfit string
 }

@@ -32,6 +32,7 @@ type meta struct {
 	weight      float64
 	since       int64 // as ring.Member.Since
 	complaints  Complaints
+	passedLists uint64 // as Member.PassedLists
 }
 
 // flags are the bits of one byte of the metadata.
@@ -40,9 +41,8 @@ type flags uint8
 const (
 	noVote flags = 1 << iota
 	refusesWrites
-	// readyOutside is only received. With the state Joining, it stands for a ready node with weight 0.
-	readyOutside
-	// obeysHorizons is always sent. Writes are not covered while a member lacks it.
+	_ // must stay clear, because nodes of 0.10.0 read it as "ready"
+	// obeysHorizons is only sent. Nodes of 0.10.0 cover no writes while a member lacks it.
 	obeysHorizons
 )
 
@@ -66,7 +66,7 @@ const weightBytes = 8 + 8
 const complaintsBytes, delaysBytes = 3 * 8, 3 * 8
 
 // encode encodes the metadata. It stays within the limit that Start has checked: the strings never change, and
-// complaints are left out if they are empty or do not fit. A later field needs them in any case.
+// the fields from the complaints on are left out if they are empty or do not fit.
 func (m *meta) encode() []byte {
 	b := make([]byte, 0, 256)
 	b = append(b, metaFormat, byte(m.state))
@@ -79,7 +79,8 @@ func (m *meta) encode() []byte {
 	b = append(append(b, m.disk[:]...), byte(m.flags))
 	b = binary.LittleEndian.AppendUint64(b, math.Float64bits(m.weight))
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.since))
-	if m.complaints == (Complaints{}) || len(b)+complaintsBytes > memberlist.MetaMaxSize {
+	isRestEmpty := m.complaints == (Complaints{}) && m.passedLists == 0
+	if isRestEmpty || len(b)+complaintsBytes > memberlist.MetaMaxSize {
 		return b
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Buckets))
@@ -90,7 +91,11 @@ func (m *meta) encode() []byte {
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Delayed))
 	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Delay))
-	return binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Prompt))
+	b = binary.LittleEndian.AppendUint64(b, uint64(m.complaints.Prompt))
+	if m.passedLists == 0 || len(b)+8 > memberlist.MetaMaxSize {
+		return b
+	}
+	return binary.LittleEndian.AppendUint64(b, m.passedLists)
 }
 
 // decodeMeta decodes metadata from another node. It accepts any input. The fields after the strings are optional, so
@@ -128,7 +133,7 @@ func decodeMeta(b []byte) (meta, error) {
 func (m *meta) decodeAdditions(b []byte) error {
 	m.weight = 1
 	if len(b) >= 1 {
-		m.flags = flags(b[0]) &^ readyOutside
+		m.flags = flags(b[0])
 	}
 	if len(b) <= 1 {
 		return nil
@@ -140,10 +145,10 @@ func (m *meta) decodeAdditions(b []byte) error {
 	if !isWeight(m.weight) || m.since < 0 {
 		return errMeta
 	}
-	if flags(b[0])&readyOutside != 0 && m.state == Joining && m.weight == 0 {
-		m.state = Ready
-	}
 	m.complaints = decodeComplaints(b[1+weightBytes:])
+	if rest := b[min(len(b), 1+weightBytes+complaintsBytes+delaysBytes):]; len(rest) >= 8 {
+		m.passedLists = binary.LittleEndian.Uint64(rest)
+	}
 	return nil
 }
 

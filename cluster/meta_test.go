@@ -19,7 +19,7 @@ func sampleMeta() meta {
 }
 
 func TestMetaRoundTrip(t *testing.T) {
-	for _, m := range []meta{{}, sampleMeta(), {zone: strings.Repeat("z", 300), state: Draining}, {state: Ready}} {
+	for _, m := range []meta{{}, sampleMeta(), {zone: strings.Repeat("z", 300), state: Draining}, {state: Ready}, {passedLists: 1 << 63}} {
 		got, err := decodeMeta(m.encode())
 		if err != nil || got != m {
 			t.Errorf("%+v came back as %+v, %v", m, got, err)
@@ -27,7 +27,7 @@ func TestMetaRoundTrip(t *testing.T) {
 	}
 	m := sampleMeta()
 	full := m
-	full.complaints.Nodes = 1
+	full.complaints.Nodes, full.passedLists = 1, 7
 	if got, err := decodeMeta(append(full.encode(), "a field of the future"...)); err != nil || got != full {
 		t.Errorf("with an appended field: %+v, %v", got, err)
 	}
@@ -57,13 +57,10 @@ func TestMetaGolden(t *testing.T) {
 	}
 }
 
-// Nodes of 0.9.0 send this form.
-func TestJoiningWithReadyOutsideIsAReadyNodeThatOwnsNothing(t *testing.T) {
-	m := sampleMeta()
-	m.weight, m.state, m.flags = 0, Joining, readyOutside
-	encoded := m.encode()
-	if got := readMember(&m, "gpu", sighting{meta: encoded}); got.State != Ready || got.owns() {
-		t.Errorf("got %+v, want a ready member that owns nothing", got)
+// Nodes of 0.10.0 cover no writes while a member lacks the flag 8.
+func TestObeysHorizonsKeepsItsBit(t *testing.T) {
+	if obeysHorizons != 8 {
+		t.Errorf("got the flag %d, want 8", obeysHorizons)
 	}
 }
 

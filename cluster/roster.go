@@ -88,9 +88,8 @@ func readMember(own *meta, name string, s sighting) Member {
 		m.State, m.Fingerprint, m.Council, m.Disk = said.state, said.fingerprint, said.council, said.disk
 		m.Protocol, m.ProtocolMin = said.protocol, said.protocolMin
 		m.NoVote, m.RefusesWrites = said.flags&noVote != 0, said.flags&refusesWrites != 0
-		m.ObeysHorizons = said.flags&obeysHorizons != 0
 		m.Weight, m.OwnsSince, m.Complaints = said.weight, said.since, said.complaints
-		m.Unfit = unfit(own, &said)
+		m.PassedLists, m.Unfit = said.passedLists, unfit(own, &said)
 	}
 	if s.gone {
 		m.State = Failed

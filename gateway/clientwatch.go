@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -16,52 +17,70 @@ const (
 	watchEvery = 50 * time.Millisecond
 )
 
-// clientWatch calls gone when the client has closed its end of the connection. Most requests end within
-// watchEvery. From then on the kernel reports the close, so a long wait costs nothing. If the kernel cannot do that,
-// the checks go on.
+// clientWatch is the serve.ClientWatch of one connection. It detects that the client has closed its end while a request
+// waits. Most requests end within watchEvery, and only postpone the connection's timer. After that time the kernel
+// reports the close, so a long wait costs nothing. If the kernel cannot do that, the timer checks the socket regularly.
 type clientWatch struct {
-	socket  syscall.RawConn
-	hangups *sockets.Hangups
-	gone    func()
+	socket     syscall.RawConn
+	hangups    *sockets.Hangups
+	readsRange atomic.Bool // the current request has a Range
 
 	mu      sync.Mutex
-	timer   *time.Timer
-	unwatch func() // ends the kernel's watch; set for watchInKernel
 	state   watchState
+	gone    func()      // nil for watchStopped
+	timer   *time.Timer // nil until the first request waits
+	unwatch func()      // ends the kernel's watch; set for watchInKernel
 }
 
 type watchState uint8
 
 const (
-	watchNew      watchState = iota // the first check of a range is due
+	watchStopped  watchState = iota // no request waits
+	watchNew                        // the first check of a range is due
 	watchChecked                    // the kernel's watch is due, or a check in its place
 	watchInKernel                   // the kernel reports the close
-	watchStopped
 )
 
-// watchClient is Request.Watch.
-func (c *frontConn) watchClient(gone func()) (stop func() bool) {
-	w := &clientWatch{socket: c.socket, hangups: &c.front.hangups, gone: gone}
+// Start implements serve.ClientWatch.
+func (w *clientWatch) Start(gone func()) {
+	state, wait := watchChecked, watchEvery
+	if w.readsRange.Load() {
+		state, wait = watchNew, watchFirst
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	c.lastWatch.Store(w)
-	if c.readsRange.Load() {
-		w.timer = time.AfterFunc(watchFirst, w.check)
+	w.state, w.gone = state, gone
+	if w.timer == nil {
+		w.timer = time.AfterFunc(wait, w.check)
 	} else {
-		w.state, w.timer = watchChecked, time.AfterFunc(watchEvery, w.check)
+		w.timer.Reset(wait)
 	}
-	return w.stop
+}
+
+// Stop implements serve.ClientWatch. It leaves the timer running, because postponing a running timer needs no system
+// call, whereas starting one may have to wake the runtime's poller.
+func (w *clientWatch) Stop() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.stopLocked()
+}
+
+func (w *clientWatch) stopLocked() {
+	if w.state == watchInKernel {
+		w.unwatch()
+	}
+	w.state, w.gone = watchStopped, nil
 }
 
 func (w *clientWatch) check() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
-	case w.state == watchStopped:
+	case w.state == watchStopped, w.state == watchInKernel:
 	case w.state == watchChecked && w.moveToKernel():
 		w.state = watchInKernel
 	case closedByClient(w.socket):
-		go w.leave()
+		go w.end()
 	default:
 		w.state = watchChecked
 		w.timer.Reset(watchEvery)
@@ -71,26 +90,20 @@ func (w *clientWatch) check() {
 // moveToKernel reports whether the kernel has begun to watch the socket. The caller holds mu.
 func (w *clientWatch) moveToKernel() bool {
 	var err error
-	w.unwatch, err = w.hangups.Watch(w.socket, w.leave)
+	w.unwatch, err = w.hangups.Watch(w.socket, w.end)
 	return err == nil
 }
 
-// leave stops the watch and calls gone, unless the watch is stopped already.
-func (w *clientWatch) leave() {
-	if w.stop() {
-		w.gone()
-	}
-}
-
-// stop reports whether this call has stopped the watch.
-func (w *clientWatch) stop() bool {
+// end is called when the client or the Front has left the connection. It cancels the request that waits, if there is
+// one, and stops the timer.
+func (w *clientWatch) end() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	was := w.state
-	w.state = watchStopped
-	w.timer.Stop()
-	if was == watchInKernel {
-		w.unwatch()
+	if w.gone != nil {
+		w.gone()
 	}
-	return was != watchStopped
+	w.stopLocked()
+	if w.timer != nil {
+		w.timer.Stop()
+	}
 }

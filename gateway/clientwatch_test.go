@@ -6,11 +6,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"rookery/internal/lib/sockets"
 	"rookery/internal/testkit"
 )
 
-// watchedConn returns a connection of a Front, and the client's end of it.
-func watchedConn(t *testing.T) (*frontConn, *net.TCPConn) {
+// watchedConn returns the watch of a connection, and the client's end of that connection.
+func watchedConn(t *testing.T) (*clientWatch, *net.TCPConn) {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.Must(t, err)
@@ -22,7 +23,7 @@ func watchedConn(t *testing.T) (*frontConn, *net.TCPConn) {
 	t.Cleanup(func() { _, _ = client.Close(), accepted.Close() })
 	socket, err := accepted.(*net.TCPConn).SyscallConn()
 	testkit.Must(t, err)
-	return &frontConn{Conn: accepted, front: new(Front), clientFacts: clientFacts{socket: socket}}, client.(*net.TCPConn)
+	return &clientWatch{socket: socket, hangups: new(sockets.Hangups)}, client.(*net.TCPConn)
 }
 
 // Each of two requests on a connection waits long. The client closes its sending side during the second.
@@ -30,15 +31,11 @@ func TestLongWaitForAClientNeedsNoTimer(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux reports the close")
 	}
-	c, client := watchedConn(t)
+	w, client := watchedConn(t)
 	var gone [2]atomic.Bool
-	var stop func() bool
 	for request := range gone {
-		if stop != nil {
-			stop()
-		}
-		stop = c.watchClient(func() { gone[request].Store(true) })
-		w := c.lastWatch.Load()
+		w.Stop()
+		w.Start(func() { gone[request].Store(true) })
 		testkit.Until(t, "the kernel watches the client", func() bool {
 			w.mu.Lock()
 			defer w.mu.Unlock()
@@ -48,7 +45,7 @@ func TestLongWaitForAClientNeedsNoTimer(t *testing.T) {
 			t.Fatalf("request %d: the timer is running, want it stopped", request)
 		}
 	}
-	defer stop()
+	defer w.Stop()
 	testkit.Must(t, client.CloseWrite())
 	testkit.Until(t, "the second request learns that its client has left", gone[1].Load)
 	if gone[0].Load() {

@@ -144,14 +144,11 @@ func (f *Front) enter(c *frontConn) bool {
 	return true
 }
 
-// leave may be called more than once.
 func (f *Front) leave(c *frontConn) {
 	f.mu.Lock()
-	defer f.mu.Unlock()
-	if _, isOpen := f.open[c]; isOpen {
-		delete(f.open, c)
-		f.done.Done()
-	}
+	delete(f.open, c)
+	f.mu.Unlock()
+	f.done.Done()
 }
 
 // hand gives a connection to net/http.

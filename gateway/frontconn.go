@@ -26,14 +26,10 @@ const (
 type frontConn struct {
 	net.Conn // the accepted connection, or TLS over it
 	clientFacts
-	front  *Front
-	tcp    *net.TCPConn
-	state  atomic.Int32
-	watch  func(gone func()) (stop func() bool) // c.watchClient
-	disown func()                               // c.stopCounting
-
-	lastWatch  atomic.Pointer[clientWatch] // nil until a request waits
-	readsRange atomic.Bool                 // the last request has a Range
+	front *Front
+	tcp   *net.TCPConn
+	state atomic.Int32
+	watch clientWatch
 
 	exchange *exchange  // nil while the connection is idle
 	next     connAction // the result of onReadable
@@ -77,13 +73,11 @@ var exchanges = sync.Pool{New: func() any { return &exchange{retained: new(retai
 // serve calls open, and answers requests until the connection is closed or handed over.
 func (c *frontConn) serve(open func() connAction) {
 	defer c.front.leave(c)
+	defer c.watch.end() // after a panic, a request may still wait
 	defer func() {
 		if failure := recover(); failure != nil {
 			c.front.log.Error("request failed", "remote", c.remote, "panic", failure, "stack", string(debug.Stack()))
 			_ = c.Conn.Close()
-			if w := c.lastWatch.Load(); w != nil {
-				w.leave() // the kernel does not report a socket that this side has closed
-			}
 		}
 	}()
 	next := open()
@@ -106,14 +100,6 @@ func (c *frontConn) stop(now bool) {
 		_ = c.tcp.CloseRead() // the goroutine that serves the connection gets an error and closes it
 		_ = c.tcp.CloseWrite()
 	}
-}
-
-// stopCounting is Request.Disown.
-func (c *frontConn) stopCounting() {
-	if c.counted != nil {
-		c.counted.all.leave(c.counted)
-	}
-	c.front.leave(c)
 }
 
 // open finds out what type the connection has, and does the TLS handshake.
@@ -140,8 +126,9 @@ func (c *frontConn) open() connAction {
 
 // prepare connects the parts of c to its socket.
 func (c *frontConn) prepare() {
-	c.watch, c.disown, c.reads.set = c.watchClient, c.stopCounting, c.tcp.SetReadDeadline
+	c.watch.socket, c.watch.hangups, c.reads.set = c.socket, &c.front.hangups, c.tcp.SetReadDeadline
 	c.out.open(c.tcp, c.socket, c.front.timeouts)
+	c.out.large.slots = c.front.gateway.largeWrites
 }
 
 // tcpOf returns the TCP connection inside this package's wrappers, or nil.

@@ -152,12 +152,12 @@ func (c *frontConn) answer(n int) bool {
 	}
 	x, core := c.exchange, c.front.gateway.core
 	x.held, x.scanned = copy(x.in[:], x.in[n:x.held]), 0
-	c.readsRange.Store(x.head.Values("Range") != nil)
+	c.watch.readsRange.Store(x.head.Values("Range") != nil)
 	served := &x.served
 	served.Request = serve.Request{
 		Method: x.head.Method, Target: x.head.Target, Host: x.head.Host, Header: &x.head, HeaderBytes: x.head.Size,
-		Remote: c.remote, RemoteAddr: c.address, Secure: c.secure != nil, Handshake: c.hello, Watch: c.watch,
-		Disown: c.disown, SendsSpans: c.secure == nil,
+		Remote: c.remote, RemoteAddr: c.address, Secure: c.secure != nil, Handshake: c.hello, Watch: &c.watch,
+		SendsSpans: c.secure == nil,
 	}
 	core.Serve(context.Background(), served)
 	last := x.head.Close || !core.IsReady() || c.front.closing.Load() || served.Status == s3api.StatusClientGone
@@ -173,7 +173,7 @@ func (c *frontConn) answer(n int) bool {
 func (c *frontConn) rest() bool {
 	x := c.exchange
 	if x.served.IsReusable() {
-		x.served = serve.Exchange{}
+		x.served.Reset()
 	} else {
 		x.retained = new(retained)
 	}

@@ -20,6 +20,7 @@ type frontSocket struct {
 	fd       uintptr               // the socket's descriptor during onReadable, while it cannot be closed; else 0
 	deadline func(time.Time) error // for writes
 	writable func(fd uintptr) bool // s.onWritable
+	large    largeWrites
 
 	// The write in progress.
 	left    sockets.Message
@@ -44,6 +45,7 @@ func (s *frontSocket) cutOff() { _ = s.deadline(time.Unix(1, 0)) }
 // send only one piece of second or the span, and nothing of the span if its file was truncated.
 func (s *frontSocket) write(first, second []byte, span object.Span) (int64, error) {
 	s.left, s.sent, s.failed, s.waits = span.After(first, second), 0, nil, false
+	s.liftLimit(&span)
 	var err error
 	// A small answer nearly always fits into the send buffer, so the runtime's poller is not needed first.
 	if small := s.fd != 0 && len(second) == 0 && span.Length == 0; !small || !s.onWritable(s.fd) {
@@ -57,8 +59,10 @@ func (s *frontSocket) write(first, second []byte, span object.Span) (int64, erro
 		err = nil // the caller reads the rest from elsewhere
 	}
 	if !s.waits {
+		s.large.count(s.sent, 0)
 		return s.sent, s.writeTimer.took(0, s.sent, err)
 	}
+	s.large.count(s.sent, time.Since(s.started))
 	err = s.writeTimer.end(s.started, s.until, s.sent, err)
 	_ = s.deadline(time.Time{}) // fails only on a dead connection
 	return s.sent, err

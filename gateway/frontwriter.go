@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"io"
 	"net/http"
 	"net/http/httputil"
@@ -65,6 +66,7 @@ func (w *writer) end() error {
 	if len(w.head) > 0 {
 		_, err = w.send(nil, object.Span{})
 	}
+	err = cmp.Or(err, w.conn.out.restoreLimit())
 	w.conn.out.reader.Detach() // TLS also writes between answers
 	w.conn.front.bundles.pool.Put(w.buffer)
 	w.conn, w.buffer, w.head = nil, nil, nil
@@ -91,6 +93,15 @@ func (w *writer) Write(b []byte) (int, error) {
 		}
 	}
 	return written, nil
+}
+
+// WriteString saves the copy that io.WriteString would make of a short text, such as an error document.
+func (w *writer) WriteString(s string) (int, error) {
+	if len(w.head) > 0 && len(w.head)+len(s) <= cap(w.head) {
+		w.head = append(w.head, s...)
+		return len(s), nil
+	}
+	return w.Write([]byte(s))
 }
 
 // Flush sends the unsent bytes without waiting for the rest of a small body.

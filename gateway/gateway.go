@@ -16,16 +16,19 @@ type Options struct {
 	Timeouts Timeouts
 	// RecordBytes limits the memory in which TLS records are gathered before they are written. 0: no limit.
 	RecordBytes int64
+	// LargeWriteBytes limits the unsent bytes that the sockets of fast clients may hold beyond their usual limit.
+	LargeWriteBytes int64
 }
 
 // Gateway holds what both engines share, and passes their requests to a serve.Core. It is safe for concurrent use. It
 // starts goroutines only for streams: see EndStreams.
 type Gateway struct {
-	core     *serve.Core
-	log      *slog.Logger
-	timeouts Timeouts
-	streams  streams
-	records  recordLimit
+	core        *serve.Core
+	log         *slog.Logger
+	timeouts    Timeouts
+	streams     streams
+	records     recordLimit
+	largeWrites chan struct{} // the slots; see largewrites.go
 }
 
 // New returns a Gateway for core. Handler and NewFront return its engines.
@@ -34,6 +37,7 @@ func New(core *serve.Core, o Options) *Gateway {
 	g.streams.ctx, g.streams.end = context.WithCancel(context.Background())
 	g.streams.open = serve.NewSlowReaders(core.Now)
 	g.records.maxBytes = o.RecordBytes
+	g.largeWrites = make(chan struct{}, o.LargeWriteBytes/largeWriteBytes)
 	return g
 }
 

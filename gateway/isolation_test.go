@@ -25,7 +25,7 @@ import (
 
 // Buckets whose names differ only in case are separate, each with its own limits.
 func TestBucketsWhoseNamesDifferInCase(t *testing.T) {
-	text := `buckets: [{name: Images, max_concurrent_requests: 5, s3: {bucket: a}, auth: {enabled: false}}, ` +
+	text := "cache: {ttl: 1h}\n" + `buckets: [{name: Images, max_concurrent_requests: 5, s3: {bucket: a}, auth: {enabled: false}}, ` +
 		`{name: images, s3: {bucket: b}, auth: {enabled: false}}]`
 	if _, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false }); err != nil {
 		t.Fatalf("the configuration is refused: %v", err)

@@ -152,7 +152,7 @@ func (g *Gateway) serveHTTP(w http.ResponseWriter, r *http.Request) (isDone bool
 	}
 	isDone = r.ProtoMajor == 1 && isRead && !early.HasBegun() && isComplete(w.Header(), x.Status)
 	if !serve.IsWrite(r.Method) && x.IsReusable() { // a write's body may still be read
-		*x = serve.Exchange{}
+		x.Reset()
 		httpExchanges.Put(x)
 	}
 	return isDone

@@ -23,10 +23,11 @@ func (tokens) Identify(_ context.Context, r *auth.Request) (*auth.Identity, erro
 }
 
 // Shared caches cannot tell that an answer depends on a cookie. So such an answer is private,
-// unless the object itself is marked public.
+// unless the object itself is marked public and the bucket trusts this.
 func TestCookieAuthenticatedAnswersArePrivate(t *testing.T) {
 	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes[0].Guard = auth.NewGuard(true, []auth.Scheme{tokens{}}, nil)
+		o.Policy.Routes[0].TrustsPublic = true
 	})
 	for name, c := range map[string]struct{ has, cookie string }{
 		"none":        {"", "private"},
@@ -115,6 +116,7 @@ func TestRestrictedAnswersArePrivate(t *testing.T) {
 	} {
 		f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 			o.Policy.Routes[0].Guard, o.Policy.Addresses = c.guard, auth.NewAddresses(c.node, nil)
+			o.Policy.Routes[0].TrustsPublic = true
 		})
 		f.Node.Hold(gatewaytest.Key("o"), "v", 10).Result.Info.Header = []object.Field{
 			{Name: "Cache-Control", Value: "max-age=60"}, {Name: "Cdn-Cache-Control", Value: "max-age=90"},
@@ -143,6 +145,7 @@ func TestRestrictedAnswersArePrivate(t *testing.T) {
 func TestResponsesByAuthorizationVaryOnIt(t *testing.T) {
 	f := gatewaytest.Start(t, func(o *gatewaytest.Options) {
 		o.Policy.Routes = []serve.Route{{Bucket: "public", Guard: auth.NewGuard(true, []auth.Scheme{tokens{}}, nil)}, {Bucket: "open"}}
+		o.Policy.Routes[0].TrustsPublic = true
 	})
 	f.Node.OnQuery = func(object.Query, *object.CacheControl) (string, error) { return "a list", nil }
 	for name, control := range map[string]string{"fresh": "max-age=60", "shared": "s-maxage=60", "public": "max-age=60, Public"} {

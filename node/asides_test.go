@@ -3,7 +3,6 @@ package node_test
 import (
 	"context"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -217,8 +216,9 @@ func TestOnlyLongRangesOfOtherNodesWaitForTheInfo(t *testing.T) {
 	}
 }
 
-// A confirmed reader plans a GET for its missing bytes. Before that GET is sent, another reader fetches some of them.
-func TestDelayedGetLeavesOutBytesThatOthersHaveFetched(t *testing.T) {
+// A strongly consistent reader beyond the limit of parallel ranges waits for a HEAD. Meanwhile another reader fetches
+// some of its bytes.
+func TestRangeBeyondTheLimitLeavesOutBytesThatOthersHaveFetched(t *testing.T) {
 	const inParallel = 1 + node.MaxAsides
 	const at = inParallel * mib
 	for name, c := range map[string]struct{ from, to int64 }{
@@ -233,9 +233,9 @@ func TestDelayedGetLeavesOutBytesThatOthersHaveFetched(t *testing.T) {
 				n.read(t, head("k"), o)
 				s3.serve(connection{delay: 2 * roundTrip})
 				var readers []func() time.Duration
-				for from := int64(0); from <= at; from += mib { // the last reader must queue
+				for from := int64(0); from <= at; from += mib { // the last reader is beyond the limit
 					req := readOf("k", from, from+4*block)
-					req.CacheControl = &object.CacheControl{NoCache: true, Confirms: true}
+					req.CacheControl = &object.CacheControl{NoCache: true, IsStrong: true}
 					readers = append(readers, n.startRead(t, req, o))
 					synctest.Wait()
 				}
@@ -245,10 +245,6 @@ func TestDelayedGetLeavesOutBytesThatOthersHaveFetched(t *testing.T) {
 				}
 				if elapse(time.Second); s3.sent() != 4*block {
 					t.Errorf("%d bytes were fetched, want four blocks: %v", s3.sent(), s3.requests())
-				}
-				isConfirmation := func(r timedRequest) bool { return r.IfMatch == "" }
-				if !slices.ContainsFunc(s3.requests(), isConfirmation) {
-					t.Errorf("got the requests %v, want one that confirms the last reader", s3.requests())
 				}
 			})
 		}
@@ -342,7 +338,8 @@ func TestOlderResponseOfAColdRangeCausesNoPurge(t *testing.T) {
 		now := s3.put("k", "2", 32*mib)
 		first := n.startRead(t, readOf("k", 0, 1000), now)
 		synctest.Wait()
-		second := n.startRead(t, readOf("k", 8*mib, 8*mib+1000), s3.put("k", "1", 32*mib))
+		s3.put("k", "1", 32*mib)
+		second := n.startRead(t, readOf("k", 8*mib, 8*mib+1000), now) // its request is repeated
 		elapse(2 * roundTrip)
 		s3.put("k", "2", 32*mib)
 		first()

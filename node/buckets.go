@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"rookery/internal/object"
 	"rookery/node/flight"
@@ -63,18 +62,15 @@ func (n *Node) Prepare(configured map[string]Bucket) *Buckets {
 func (n *Node) newBucket(name string, configured Bucket, before *Bucket) *Bucket {
 	b, h := n.limitedToTiers(configured), n.parts.Host
 	b.Name, b.Count = name, buckets.NewCounters(h.Metrics, name)
-	b.WarnOriginID, b.HasDateless304s = new(sync.Once), new(atomic.Bool)
+	b.WarnOriginID, b.Heads = new(sync.Once), new(buckets.Heads)
 	if b.IsFollowed != nil {
 		b.Unfollowed, b.UnfollowedRules = b.Freshness.Unfollowed(), b.Rules.Unfollowed()
 	}
-	if before != nil && before.OriginID == b.OriginID {
-		b.HasDateless304s = before.HasDateless304s
-	}
 	b.S3 = &flight.S3{
-		Getter: b.Origin, Context: h.Tasks.Context, FormerBytes: b.Count.FormerBytes, IsSparse: b.IsSparse,
+		Origin: b.Origin, Context: h.Tasks.Context, FormerBytes: b.Count.FormerBytes, IsSparse: b.IsSparse,
 	}
 	if before == nil || before.Retry != b.Retry {
-		b.S3.Retries = flight.NewRetries(b.Retry, name, h.Now, h.Metrics)
+		b.S3.Retries = flight.NewRetries(h.Tasks.Context, b.Retry, name, h.Now, h.Metrics)
 	} else {
 		b.S3.Retries = before.S3.Retries
 	}

@@ -9,12 +9,13 @@ import (
 	"rookery/internal/object"
 	"rookery/node/flight"
 	"rookery/node/internal/buckets"
+	"rookery/node/version"
 )
 
 // readBypass serves an object that a shared cache must not store. The GET that returned the object's info has a body
 // too, and one of the readers gets that body. Every other reader sends its own GET.
 func (o *owner) readBypass(
-	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found, res *object.Result,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f version.Found, res *object.Result,
 ) (*object.Result, error) {
 	res.Source, res.Outcome = object.SourceOrigin, object.Bypass
 	o.validity.Bucket(req.Key).Count.Result(res)
@@ -47,7 +48,7 @@ func (o *owner) readBypass(
 // object's info if possible, and otherwise starts a new GET. If the object has no strong ETag, the new GET requests the
 // whole object, because the node could not tell which version a range belongs to.
 func (o *owner) getBypass(
-	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found, a object.Attempt,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f version.Found, a object.Attempt,
 ) (get *flight.Get, err error) {
 	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil {
@@ -57,7 +58,7 @@ func (o *owner) getBypass(
 	fits := func(g *flight.Get) bool {
 		return g.Offset <= from && to <= g.Offset+g.Length && (!isPart || from-g.Offset <= object.BlockBytes)
 	}
-	if get = f.fetch.takeBypass(fits); get != nil {
+	if get = f.TakeBypass(fits); get != nil {
 		get.EndWith(ctx)
 		return get, nil
 	}
@@ -65,7 +66,7 @@ func (o *owner) getBypass(
 	if isPart {
 		get, err = b.S3.Part(ctx, object.Fetch{Key: req.Key, From: from, To: to}, f.Info.Pin(), a)
 	} else {
-		get, err = b.S3.Whole(ctx, req.Key, nil, a)
+		get, err = b.S3.Current(ctx, object.Fetch{Key: req.Key}, nil, a)
 	}
 	return get, flight.AsOrigin(err)
 }
@@ -104,7 +105,7 @@ func (r *router) resumeBypass(ctx context.Context, b *buckets.Bucket, req *objec
 		return
 	}
 	res.Body = b.S3.Resuming(ctx, flight.Unstored{
-		Key: req.Key, Pin: res.Info.Pin(), VersionID: versionIDOf(req.Key, &res.Info),
+		Key: req.Key, Pin: res.Info.Pin(), VersionID: res.Info.UsableVersionID(req.Key),
 		Body: res.Body, From: res.Offset, To: res.Offset + res.Length, Priority: req.Priority,
 	})
 }

@@ -67,7 +67,7 @@ func TestClientCacheLimits(t *testing.T) {
 				t.Errorf("%v, requested: %t", res.Outcome, res.Requested)
 			}
 			if c.want == object.Revalidated {
-				nodes.expectRequests("k", 0, 1)
+				nodes.expectRequests("k", 1, 0)
 			} else {
 				nodes.expectRequests("k", 0, 0)
 			}
@@ -86,7 +86,7 @@ func TestClientNoCache(t *testing.T) {
 		for range 3 {
 			n.read(t, withCacheControl(get("k"), wantsNoCache), o)
 		}
-		c.expectRequests("k", 0, 4)
+		c.expectRequests("k", 3, 1)
 		c.s3.Everything(&s3test.Stub{Status: 500})
 		if _, err := n.Open(context.Background(), withCacheControl(get("k"), wantsNoCache)); err == nil {
 			t.Error("a client that sent no-cache got a stale object")

@@ -46,6 +46,8 @@ type testCluster struct {
 	hasRealFiles bool
 	// adjustNode, if set, changes a node's options before it starts.
 	adjustNode func(*node.Options)
+	// adjustBucket, if set, changes the bucket before a node starts.
+	adjustBucket func(*node.Bucket)
 	// answered, if set, is called with each answer between two nodes.
 	answered func(sender, node string, op peerop.Operation, a *object.Result)
 	// refused, if set, is called when a node gets an error for its client from another one.
@@ -91,7 +93,7 @@ func isForStored(op peerop.Operation) bool {
 	switch op := op.(type) {
 	case peerop.Read:
 		return op.OnlyIfHave
-	case peerop.Offer, peerop.Question:
+	case peerop.Offer, peerop.Question, peerop.Release:
 		return true
 	}
 	return false
@@ -190,6 +192,10 @@ func (c *testCluster) start(name string) {
 		}},
 	}
 	options.Transitions = checkedTransitions(c.t)
+	if b := options.Buckets[bucket]; c.adjustBucket != nil {
+		c.adjustBucket(&b)
+		options.Buckets[bucket] = b
+	}
 	if c.adjustNode != nil {
 		c.adjustNode(&options)
 	}
@@ -277,7 +283,7 @@ func check(res *object.Result, o pattern.Object) error {
 // read opens an answer and checks that it has the whole requested range.
 func (n *testNode) read(t *testing.T, req *object.ReadRequest, o pattern.Object) *object.Result {
 	t.Helper()
-	res, err := n.Open(&lender{Context: context.Background()}, req)
+	res, err := n.Open(context.Background(), req)
 	if err != nil {
 		t.Fatalf("open %s: %v", req.Key, err)
 	}

@@ -51,6 +51,7 @@ type clusterBody struct {
 	failed     map[string]bool // nodes that have failed during this read
 	parallel   *parallel       // nil if the body is never fetched in parallel
 	branch     trees.Branch
+	holders    []holder
 }
 
 // passedOn holds the fields of the client's request that are copied into the request for each part.
@@ -75,7 +76,7 @@ func (r *router) extend(
 	leased := r.validity.IsLeased(req.Key) // the lease must be checked before ReaderMark looks up the purges
 	b := &clusterBody{
 		router: r, ctx: ctx, bucket: bucket, key: req.Key, pin: res.Info.Pin(), leased: leased,
-		versionID: versionIDOf(req.Key, &res.Info),
+		versionID: res.Info.UsableVersionID(req.Key),
 		mark:      r.validity.ReaderMark(req.Key, &res.Info),
 		asked:     by.asked, start: from, pos: from, end: to,
 		passedOn: passedOn{
@@ -91,7 +92,7 @@ func (r *router) extend(
 		b.info = &info
 	}
 	if err := b.begin(req, res, node); err != nil {
-		b.closePart()
+		_ = b.Close() // its error no longer matters
 		return err
 	}
 	if mayFetchInParallel(bucket, req, res, to-from) {
@@ -115,8 +116,12 @@ func (b *clusterBody) begin(req *object.ReadRequest, res *object.Result, node st
 			return err
 		}
 	}
+	mayEndBeforeGap := first.OwnerSource == object.SourceDisk && first.Outcome != object.Hit && b.partEnd < b.end
+	if mayEndBeforeGap { // see flight.Body.EndBeforeGap
+		b.addHolder(b.partFrom)
+	}
 	if from := b.firstUnconfirmed(res, first); from < b.end && b.router.validity.NeedsConfirmedGap(req, &res.Info) {
-		if err := b.confirmFrom(from, mayLeaveEarly(req)); err != nil {
+		if err := b.confirmFrom(from, req.MayLeaveEarly()); err != nil {
 			return err
 		}
 	}
@@ -361,9 +366,10 @@ func (b *clusterBody) closePart() {
 	}
 }
 
-// Close closes the current part. It may be called more than once.
+// Close closes the current part, and releases the GETs that wait for the body. It may be called more than once.
 func (b *clusterBody) Close() error {
 	b.closePart()
+	b.releaseHolders()
 	if b.parallel != nil {
 		b.parallel.kept.Close()
 	}

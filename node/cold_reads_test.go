@@ -235,11 +235,7 @@ func TestRestartKeepsObjects(t *testing.T) {
 		c.clock.pass(2 * time.Hour) // after freshness and stale-while-revalidate
 		readAll()
 		for key := range objects {
-			if key == "two extents" { // which is revalidated by a HEAD
-				c.expectRequests(key, 1, 0)
-				continue
-			}
-			c.expectRequests(key, 0, 1) // a 304 to a conditional GET
+			c.expectRequests(key, 1, 0)
 		}
 	})
 }

@@ -156,7 +156,7 @@ func TestCompleteReaderJoinsColdRange(t *testing.T) {
 				infos <- res.Info
 			}
 		}()
-		expectAtRest(t, "both readers share the info fetch", func() bool { return n.InfoFetchReaders(get("k").Key) == 2 })
+		expectAtRest(t, "the range is still on its way", func() bool { return n.AllInfoFetchReaders(get("k").Key) == 1 })
 		answer()
 		ranged.end(t, "the range")
 		if info := <-infos; info.Partial || info.Size != o.Size {

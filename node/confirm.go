@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"rookery/internal/object"
+	"rookery/node/flight"
 	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
 )
@@ -14,11 +15,6 @@ import (
 // client that resumes the download would mix two versions. Before the body returns its first byte, the node therefore
 // confirms that S3 still has the first missing bytes. clusterBody.fail handles an overwrite that happens after this
 // confirmation.
-
-// mayLeaveEarly reports whether a read is a client's GET without a range.
-func mayLeaveEarly(req *object.ReadRequest) bool {
-	return req.Range.Kind == object.Whole && !req.Prewarm
-}
 
 // isUnconfirmed reports whether a result's info was served from the cache without any response from S3.
 func isUnconfirmed(outcome object.Outcome, forwardStatus int) bool {
@@ -60,6 +56,7 @@ func (b *clusterBody) confirmFrom(from int64, mayLeaveEarly bool) error {
 			continue
 		}
 		asked[owner] = true
+		b.addHolder(owner)
 		rest := b.rangeOf(from, b.end)
 		rest.MayLeaveEarly, rest.Priority = mayLeaveEarly, b.priority
 		switch hasAskedS3, err := b.router.remote.Confirm(ctx, b.bucket, owner, rest, b.requestID); {
@@ -72,14 +69,27 @@ func (b *clusterBody) confirmFrom(from int64, mayLeaveEarly bool) error {
 	return nil
 }
 
-// versionIDOf returns the S3 version ID by which the version that info describes can still be read after the object is
-// overwritten. It returns "" if there is no usable ID.
-func versionIDOf(key object.Key, info *object.Info) string {
-	id := info.Get("X-Amz-Version-Id")
-	if object.IsVersionID(id) && key.Version == "" && key.Variant == "" && info.Strong() {
-		return id
+// holder is a node that may keep a GET open until the body reaches the GET's bytes.
+type holder struct {
+	node    string
+	version *flight.Part // only its key and pin matter
+}
+
+// addHolder records that a node may keep a GET open for the body.
+func (b *clusterBody) addHolder(node string) {
+	b.holders = append(b.holders, holder{node, &flight.Part{Key: b.key, Pin: b.pin, From: b.pos, To: b.pos + 1}})
+}
+
+// releaseHolders tells the holders in the background that the body needs their GETs no longer.
+func (b *clusterBody) releaseHolders() {
+	r := b.router
+	for _, h := range b.holders {
+		r.Tasks.Start(func() {
+			// Ignore the error. The holder then closes its GET after timing.ExpectFor.
+			_ = r.remote.Release(r.Tasks.Context, b.bucket, h.node, h.version, b.requestID)
+		})
 	}
-	return ""
+	b.holders = nil
 }
 
 // fail handles an error from opening or reading a part. It returns the error that ends the body, or nil if the body can

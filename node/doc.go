@@ -8,26 +8,20 @@
 // in this list. The function assemble in parts.go builds the parts, and sets the callbacks from lower parts to higher
 // parts.
 //
-//	router        serves a client's read: chooses the node for each extent, and resumes an interrupted body
-//	owner         serves a read on the node that owns the key, for a client or for another node
-//	finder        finds the current info for one reader
-//	resolver      executes an info fetch
-//	infoFetches   decides which info fetch a reader joins or starts
-//	replacements  purges the versions that S3 has replaced
+//	router  serves a client's read: chooses the node for each extent, and resumes an interrupted body
+//	owner   serves a read on the node that owns the key, for a client or for another node
 //
-// Package flight fetches and shares the bytes. The other parts are packages in the folder internal. From the lowest
-// layer up, they are timing, host, buckets, validity, entries, remote, copies, and the features lists, tiers, trees,
-// uploads, fills and variants.
+// Package version finds an object's current version, and package flight fetches and shares its bytes. The other parts
+// are packages in the folder internal. From the lowest layer up, they are timing, host, buckets, validity, entries,
+// remote, copies, and the features lists, tiers, trees, uploads, fills, checksums and variants.
 //
 // # The path of a read
 //
 // Buckets.Open calls router.read, which tries the hot set, a plain hit on the disk (one that needs no request to S3)
-// and this node's copies, and then calls router.askOwner. On the owner, Node.Perform gets the operation, and
-// owner.perform passes a read on to owner.readCurrent. There finder.find returns the stored info, or waits in
-// infoFetches.fetch while resolver.resolve asks a former owner, the Tier or S3. owner.addBody opens the bytes. On the
-// client's node, a clusterBody reads further extents from their owners, or from other nodes that the owners name. Every
-// read checks the lease before it reads the purge marks (see Terms below). The other operations between nodes are in
-// operations.go.
+// and this node's copies, and then calls router.askOwner. On the owner, owner.readCurrent gets the info from
+// version.Finder, and owner.addBody opens the bytes. On the client's node, a clusterBody reads further extents from
+// their owners, or from other nodes that the owners name. Every read checks the lease before it reads the purge marks
+// (see Terms below). The other operations between nodes are in operations.go.
 //
 // Each step gets the read's Bucket as an argument, so a read keeps its origin during a reload. The priority travels in
 // the object.ReadRequest, and reaches the Origin in an object.Attempt.
@@ -52,4 +46,26 @@
 //   - The purge index of an info or a chunk is this node's position in the purge log just before it asked S3.
 //   - The purge mark of an object is the position of the newest purge that covers it. Bytes with a lower purge index
 //     are dead.
+//
+// # Accepted limits
+//
+//   - A TTL starts when the request was sent to S3. If another node sends a stale result, its Age is wrong by the
+//     difference between the two nodes' clocks.
+//   - A copy of another node's object stays fresh for as long as the owner last reported, even if its headers change.
+//   - An earlier version returns after a rebalance if the new owner still stores it and the former owner has crashed,
+//     or if a node returns with its disk.
+//   - Another node's cached 404 is not checked against purge marks, so it may be served until the purge is complete.
+//   - A hard purge can leave an object's bytes in use if S3 still reports the same strong ETag. That happens if the
+//     node has no lease and missed the purge, or if the purge mark was merged with others.
+//   - The check of a partly cached response covers only the response's first gap. Each node tries at most 16 gaps for
+//     it. Beyond the first 64 MiB, the check trusts the index, which may list purged chunks.
+//   - Copies from before a restart do not count towards cluster.copies, so copies may take twice that share of the
+//     disk.
+//   - A new owner can overlook a former owner. It looks for them in the last four rings, and by the ages of the nodes'
+//     data directories. A wrong clock or a restored directory can therefore hide one.
+//   - Cached 404s and objects without a strong ETag are not handed over.
+//   - An owner that was skipped may fetch bytes that another node has. For an hour it asks its two successors before
+//     S3, but it asks no other nodes.
+//   - An owner that is cut off from the council cannot apply purges, although other nodes may still reach it. Once a
+//     second, a read waits 500 ms for it to catch up. The other reads skip it.
 package node

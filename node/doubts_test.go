@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"testing"
@@ -70,9 +69,18 @@ func TestALaggingReplicaDoesNotReplaceThePrimarysVersion(t *testing.T) {
 				n.read(t, get("k"), now)
 				c.s3.Everything(&s3test.Stub{Status: http.StatusServiceUnavailable})
 
-				_, err := n.Open(t.Context(), withCacheControl(new(*req), wantsNoCache))
-				if failed, ok := errors.AsType[*object.OriginError](err); !ok || failed.Status != http.StatusServiceUnavailable {
-					t.Errorf("with no-cache, got the error %v, want a 503", err)
+				for _, other := range c.nodes { // the replica's list does not end the primary's version either
+					entry := object.ListEntry{Name: "k", ETag: `"older"`, LastModified: s3test.LastModified.Add(-max(0, behind))}
+					other.ApplyListing(&object.Listing{
+						Bucket: bucket, OriginID: other.WithOriginID(req.Key).OriginID, Sent: c.clock.now(), Replica: true,
+						Entries: []object.ListEntry{entry},
+					})
+				}
+				// A 404 may be the newer state, but an older version cannot be.
+				if noCache := withCacheControl(new(*req), wantsNoCache); behind < 0 {
+					n.expectStatus(t, noCache, http.StatusServiceUnavailable)
+				} else if res := n.read(t, noCache, now); res.Outcome != object.Stale {
+					t.Errorf("with no-cache, got %v, want the cached version as stale", res.Outcome)
 				}
 				c.clock.pass(c.fresh.Default + c.fresh.StaleWhileRevalidate + time.Second)
 				if res := n.read(t, new(*req), now); res.Outcome != object.Stale || res.Info.Replica {

@@ -20,27 +20,20 @@ func Leased() *purge.State {
 
 // InfoFetchReaders returns how many readers share the key's latest info fetch.
 func (n *Node) InfoFetchReaders(key object.Key) int {
-	n.owner.fetches.mu.Lock()
-	defer n.owner.fetches.mu.Unlock()
-	f, _ := n.owner.fetches.underWay(key)
-	if f == nil {
-		return 0
-	}
-	return f.refs - 1 // without the info fetch's goroutine
+	counts := append([]int{0}, n.owner.versions.Readers(key)...)
+	return counts[len(counts)-1]
 }
 
-// AllInfoFetchReaders returns how many readers share the key's latest info fetch and those before it.
+// AllInfoFetchReaders returns how many readers share the key's info fetches.
 func (n *Node) AllInfoFetchReaders(key object.Key) (readers int) {
-	n.owner.fetches.mu.Lock()
-	defer n.owner.fetches.mu.Unlock()
-	for f, _ := n.owner.fetches.underWay(key); f != nil; f = f.prev {
-		readers += f.refs - 1
+	for _, count := range n.owner.versions.Readers(key) {
+		readers += count
 	}
 	return readers
 }
 
 // InfoFetches returns how many info fetches are in progress.
-func (n *Node) InfoFetches() int { return n.parts.flights.Load().InfoFetches }
+func (n *Node) InfoFetches() int { return n.owner.versions.InProgress() }
 
 // QueryClients returns how many clients share the latest fetch of a query.
 func (n *Node) QueryClients(q object.Query) int {
@@ -104,5 +97,5 @@ func (n *Node) BucketSettings(name string) Bucket {
 	return Bucket{Origin: b.Origin, OriginID: b.OriginID, Freshness: b.Freshness, Tier: b.Tier, Tiers: b.Tiers}
 }
 
-// MaxAsides is how many cold ranges of a key are fetched beside its main info fetch.
-const MaxAsides = maxAsides
+// MaxAsides is how many ranges of a key are fetched beside its first one.
+const MaxAsides = 256

@@ -95,14 +95,53 @@ func TestReadingAHeaderAgainFetchesNoBytes(t *testing.T) {
 // An open GET delays an upload at MinIO.
 func TestRepeatedOpensDoNotKeepOneGetOpen(t *testing.T) {
 	withLongGaps(t, func(t *testing.T, g *gappedObject) {
-		for range 20 {
+		for range 13 {
 			g.readHeader(t)
-			elapse(2 * time.Second)
+			elapse(time.Second)
 		}
 		if first := g.s3.requests()[0]; first.isOpen {
-			t.Errorf("%v is still open after 40 s", first)
+			t.Errorf("%v is still open after 13 s", first)
 		}
 	})
+}
+
+func TestHeldGetEndsSoonAfterItsClientHasLeft(t *testing.T) {
+	for _, stays := range []time.Duration{0, 3 * time.Second, 20 * time.Second} {
+		for _, hasRange := range []bool{false, true} {
+			withLongGaps(t, func(t *testing.T, g *gappedObject) {
+				req := partial(get(g.Key))
+				if hasRange {
+					req = readOf(g.Key, 0, g.Size)
+				}
+				res, _ := g.node.openTimed(t, req)
+				consume(t, res, g.Object, 0, object.BlockBytes)
+				elapse(stays)
+				g.expectUnread(t, g.Size, 1)
+				res.CloseBody()
+				elapse(2 * time.Second)
+				g.expectUnread(t, g.Size, 0)
+			})
+		}
+	}
+}
+
+// Clients may choose their request IDs, so two reads can have the same.
+func TestHeldGetStaysForTheClientThatHasNotLeft(t *testing.T) {
+	for _, id := range []string{"download", "other"} {
+		for _, later := range []time.Duration{0, 10 * time.Second} {
+			withFarGaps(t, func(t *testing.T, g *gappedObject) {
+				leaves, stays := partial(get(g.Key)), partial(get(g.Key))
+				leaves.RequestID, stays.RequestID = id, "download"
+				first, _ := g.node.openTimed(t, leaves)
+				elapse(later)
+				second, _ := g.node.openTimed(t, stays)
+				first.CloseBody()
+				g.s3.put(g.Key, "2", 1000)
+				elapse(10 * time.Second)
+				consume(t, second, g.Object, 0, g.Size)
+			})
+		}
+	}
 }
 
 func TestRevalidationHoldsAFarGap(t *testing.T) {

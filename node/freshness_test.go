@@ -123,18 +123,17 @@ func TestStaleObjectIsRevalidatedOnce(t *testing.T) {
 		if res := others[0].read(t, get("k"), o); res.Outcome != object.Hit {
 			t.Errorf("outcome %v, want HIT", res.Outcome)
 		}
-		c.expectRequests("k", 0, 2)
+		c.expectRequests("k", 1, 1)
 		now := c.put("k", "2", 200_000, s3test.Meta{})
 		c.clock.pass(61 * time.Second)
 		if res := others[1].read(t, get("k"), now); res.Outcome != object.Miss || !res.Changed || res.ForwardStatus != 200 {
 			t.Errorf("%+v, want Changed", res)
 		}
-		c.expectRequests("k", 0, 3) // the revalidation returned the new body
+		c.expectRequests("k", 2, 2)
 	})
 }
 
-// A copy of an object onto itself changes headers and date, but not the ETag. The 304 shows the
-// new date, and a HEAD then returns the headers.
+// A copy of an object onto itself changes headers and date, but not the ETag.
 func TestNewHeadersWithSameETag(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, []string{"alone"})
@@ -150,7 +149,7 @@ func TestNewHeadersWithSameETag(t *testing.T) {
 		if res := n.read(t, get("k"), o); res.Info.Get("X-Amz-Meta-A") != "2" || res.Source != object.SourceHot {
 			t.Errorf("%v: headers %v", res.Source, res.Info.Header)
 		}
-		c.expectRequests("k", 1, 2)
+		c.expectRequests("k", 1, 1)
 	})
 }
 
@@ -158,11 +157,14 @@ func TestNewHeadersWithSameETag(t *testing.T) {
 // request finds the new headers when the object is revalidated.
 func TestNewHeadersWithSameLastModified(t *testing.T) {
 	for name, c := range map[string]struct{ field, before, after string }{
-		"replicated":      {"X-Amz-Replication-Status", "PENDING", "COMPLETED"},
-		"another tag":     {"X-Amz-Tagging-Count", "1", "2"},
-		"no tag any more": {"X-Amz-Tagging-Count", "1", ""},
-		"a first tag":     {"X-Amz-Tagging-Count", "", "1"},
-		"locked":          {"X-Amz-Object-Lock-Legal-Hold", "OFF", "ON"},
+		"replicated":       {"X-Amz-Replication-Status", "PENDING", "COMPLETED"},
+		"another tag":      {"X-Amz-Tagging-Count", "1", "2"},
+		"no tag any more":  {"X-Amz-Tagging-Count", "1", ""},
+		"a first tag":      {"X-Amz-Tagging-Count", "", "1"},
+		"new metadata":     {"X-Amz-Meta-Owner", "a", "b"},
+		"a first lock":     {"X-Amz-Object-Lock-Mode", "", "GOVERNANCE"},
+		"a new version id": {"X-Amz-Version-Id", "v1", "v2"},
+		"locked":           {"X-Amz-Object-Lock-Legal-Hold", "OFF", "ON"},
 	} {
 		runInBubble(t, name, func(t *testing.T) {
 			cluster := newCluster(t, []string{"alone"})
@@ -178,11 +180,6 @@ func TestNewHeadersWithSameLastModified(t *testing.T) {
 			n.read(t, get("k"), o)
 			n.settle(t)
 			put(c.after)
-			if c.before == "" { // only some S3 servers send the header with the 304
-				cluster.s3.Script(bucket, "k", s3test.Stub{Status: http.StatusNotModified, Header: http.Header{
-					"Etag": {s3test.ETag(o)}, "Last-Modified": {s3test.LastModified.Format(http.TimeFormat)}, c.field: {c.after},
-				}})
-			}
 			cluster.clock.pass(2 * time.Hour)
 			for range 2 {
 				if res := n.read(t, get("k"), o); res.Info.Get(c.field) != c.after || res.Info.Get("Content-Type") != "text/plain" {
@@ -214,7 +211,7 @@ func TestStaleWhileRevalidate(t *testing.T) {
 		gate.Open()
 		n.settle(t)
 		n.read(t, get("k"), now)
-		c.expectRequests("k", 0, 2) // the revalidation returned the new body
+		c.expectRequests("k", 1, 2) // the revalidation has fetched the new bytes
 	})
 }
 

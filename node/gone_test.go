@@ -171,7 +171,7 @@ func TestStaleIfAnswerIsInconsistent(t *testing.T) {
 		n := c.nodes["alone"]
 		n.read(t, get("k"), o)
 		c.clock.pass(20 * time.Hour)
-		c.s3.Script(bucket, "k", s3test.Stub{Method: "GET", Status: http.StatusNoContent})
+		c.s3.Everything(&s3test.Stub{Status: http.StatusNoContent})
 		if res := n.read(t, get("k"), o); res.Outcome != object.Stale {
 			t.Errorf("outcome %v, want STALE", res.Outcome)
 		}

@@ -202,7 +202,7 @@ func TestFormerOwnersStaleInfoIsRevalidated(t *testing.T) {
 		if res := c.nodes[four[3]].read(t, get(key), o); res.Outcome != object.Revalidated {
 			t.Errorf("%v, want a revalidated answer", res.Outcome)
 		}
-		c.expectRequests(key, 0, 1)
+		c.expectRequests(key, 1, 0)
 
 		// If S3 has another version by now, nothing of the old one is used.
 		other := movedKey(t, "other")

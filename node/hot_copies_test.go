@@ -61,7 +61,7 @@ func TestPopularObjectIsCopiedToHotSet(t *testing.T) {
 		if got := countRequests(t, n, changed, 10); got == 0 || got > 2 {
 			t.Errorf("the owner was asked %d times for the new version", got)
 		}
-		c.expectRequests("k", 0, 2)
+		c.expectRequests("k", 1, 2)
 	})
 }
 

@@ -31,7 +31,7 @@ func TestNoLeaseRevalidatesEachHit(t *testing.T) {
 						t.Errorf("%v, want REVALIDATED", res.Outcome)
 					}
 					c.settle(t)
-					c.expectRequests("k", i+j, i+2) // a conditional GET, and then a HEAD
+					c.expectRequests("k", 2*i+j+1, 1)
 				}
 				n.expectStatus(t, get("none"), 404)
 				c.expectRequests("none", 0, 2+i)
@@ -126,10 +126,10 @@ func TestLeasedOwnerAnswersNodeWithoutLease(t *testing.T) {
 		c.revokeLeases(owner.name(c.testCluster))
 		for i := range 2 {
 			others[0].read(t, get("k"), o)
-			c.expectRequests("k", 0, i+2)
+			c.expectRequests("k", i+1, 1)
 		}
 		others[1].read(t, get("k"), o) // it has a lease and a copy
-		c.expectRequests("k", 0, 3)
+		c.expectRequests("k", 2, 1)
 	})
 }
 
@@ -151,7 +151,7 @@ func TestNoLeaseDoesNotJoinSentFetches(t *testing.T) {
 			first := n.background(req, o.Object)
 			let := s3.nextRequest(t)
 			second, third := n.background(req, o.Object), n.background(req, o.Object)
-			expectAtRest(t, "all three wait", func() bool { return n.AllInfoFetchReaders(req.Key) == 3 })
+			expectAtRest(t, "the later two share a fetch", func() bool { return n.InfoFetchReaders(req.Key) == 2 })
 			let()
 			first.end(t, "the first")
 			s3.nextRequest(t)()
@@ -237,11 +237,10 @@ func TestLeaseEndsDuringInfoFetch(t *testing.T) {
 		s3.put(now)
 		second := n.background(get("k"), now.Object)
 		synctest.Wait()
+		s3.hold(false)
 		let()
 		first.end(t, "the reader under the lease")
-		s3.nextRequest(t)() // the next info fetch, after the first answer
 		second.end(t, "the reader after it")
-		s3.hold(false)
 		n.settle(t)
 		n.read(t, get("k"), now.Object)
 		state.Grant(council, time.Now(), time.Hour)

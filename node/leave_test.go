@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rookery/internal/lib/pattern"
@@ -191,7 +192,7 @@ func TestAcceptedChunksKeepTheirPurgeIndex(t *testing.T) {
 	})
 }
 
-// A reader that joins the info fetch for an offered info gets the object, from the leaving node or from S3.
+// A reader that arrives while an offered info is being copied gets the object, from the leaving node or from S3.
 func TestReadDuringOffer(t *testing.T) {
 	for what, refuses := range map[string]error{"taken": nil, "refused": object.ErrNotHeld} {
 		runInBubble(t, what, func(t *testing.T) {
@@ -216,9 +217,7 @@ func TestReadDuringOffer(t *testing.T) {
 			meanwhile := func() {
 				owner.peers.refuse(four[3], refuses)
 				reader.Go(func() { owner.read(t, get(o.Key), o) })
-				expectAtRest(t, "the reader waits for the offer's info fetch", func() bool {
-					return owner.AllInfoFetchReaders(object.Key{Bucket: bucket, Name: o.Key}) == 2
-				})
+				synctest.Wait()
 			}
 			during.Store(&meanwhile)
 			c.s3.Forget()

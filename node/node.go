@@ -87,9 +87,9 @@ type Options struct {
 	Purge func(ctx context.Context, o purge.Order, wait time.Duration) error
 	// Changed is called when a response from S3 shows that the cached version old is gone, although no purge covers
 	// that version. Changed is not called if the version has merely reached the expiration date that S3 had announced.
-	// If old is zero, the node had cached a 404. isDeleted is true if S3 has no other version either. Changed must not
+	// If old is zero, the node had cached a 404. Changed must not
 	// block, and may be nil.
-	Changed func(key object.Key, old object.Version, isDeleted bool)
+	Changed func(key object.Key, old object.Version)
 	Buckets map[string]Bucket
 	// Deriver makes variants, such as resized images. If it is nil, other nodes make the variants.
 	Deriver Deriver
@@ -139,7 +139,7 @@ func New(o Options) (*Node, error) {
 		o.Outsiders = func() int { return 0 }
 	}
 	if o.Changed == nil {
-		o.Changed = func(object.Key, object.Version, bool) {}
+		o.Changed = func(object.Key, object.Version) {}
 	}
 	o.Log, o.Metrics = cmp.Or(o.Log, slog.New(slog.DiscardHandler)), cmp.Or(o.Metrics, metrics.NewSet())
 	n := assemble(&o)

@@ -13,7 +13,8 @@ import (
 	"rookery/node/internal/buckets"
 )
 
-// This file has the owner's methods for the operations between nodes that package peerop defines, except for reads.
+// This file has the owner's methods for the operations between nodes that package peerop defines. It passes reads on
+// to owner.go.
 
 // serve implements Node.Perform.
 func (o *owner) serve(ctx context.Context, op peerop.Operation) (*object.Result, error) {
@@ -25,20 +26,23 @@ func (o *owner) serve(ctx context.Context, op peerop.Operation) (*object.Result,
 	if subject.PassedOver && b != nil {
 		o.remote.NoteSelfSkipped()
 	}
+	if read, ok := op.(peerop.Read); ok && read.Pin == nil && b != nil {
+		return readWithRestarts(ctx, b, read.ReadRequest, o.read)
+	}
 	return o.perform(ctx, b, op)
 }
 
 // perform executes an operation for this node or for another node, and records a trace span. b is nil if this node
 // lacks the bucket.
 func (o *owner) perform(ctx context.Context, b *buckets.Bucket, op peerop.Operation) (res *object.Result, err error) {
-	ctx, span := trace.Begin(ctx, trace.Unmeasured, "look up")
 	if b == nil {
-		span.End(object.ErrUnknownBucket)
 		return nil, object.ErrUnknownBucket
 	}
+	if read, ok := op.(peerop.Read); ok {
+		return o.read(ctx, b, read.ReadRequest)
+	}
+	ctx, span := trace.Begin(ctx, trace.Unmeasured, "look up")
 	switch op := op.(type) {
-	case peerop.Read:
-		res, err = o.readUntraced(ctx, b, op.ReadRequest)
 	case peerop.Offer:
 		res, err = o.accept(ctx, b, &op)
 	case peerop.FetchAhead:
@@ -47,20 +51,15 @@ func (o *owner) perform(ctx context.Context, b *buckets.Bucket, op peerop.Operat
 		res, err = o.makeAhead(b, &op)
 	case peerop.Confirmation:
 		res, err = o.confirm(ctx, b, &op)
+	case peerop.Release:
+		o.flights.Release(op.Key, op.Pin.Version, op.RequestID)
+		res = pinnedResult(&op.Pin)
 	case peerop.Question:
 		res, err = o.holds(ctx, b, &op)
 	default:
 		err = fmt.Errorf("unknown operation %T", op)
 	}
-	if err == nil {
-		span.Text(trace.Source, res.Source.String())
-		span.Text(trace.Outcome, res.Outcome.String())
-	}
-	if errors.Is(err, object.ErrNotHeld) {
-		span.End(nil)
-	} else {
-		span.End(err)
-	}
+	endLookUp(span, res, err)
 	return res, err
 }
 
@@ -91,7 +90,7 @@ func (o *owner) accept(ctx context.Context, b *buckets.Bucket, offered *peerop.O
 	}
 	var err error
 	if offered.Bytes.Kind == object.Whole {
-		err = o.fetches.acceptInfo(ctx, b, offered)
+		err = o.acceptInfo(ctx, b, offered)
 	} else {
 		err = o.remote.AcceptChunk(ctx, offered)
 	}
@@ -103,6 +102,16 @@ func (o *owner) accept(ctx context.Context, b *buckets.Bucket, offered *peerop.O
 		return nil, fmt.Errorf("%w: %s", refusal, err.Error())
 	}
 	return pinnedResult(&offered.Pin), nil
+}
+
+// acceptInfo copies the info that another node offers, unless this node has that version. The store may hold another
+// version, from an earlier time when this node owned the key.
+func (o *owner) acceptInfo(ctx context.Context, b *buckets.Bucket, offered *peerop.Offer) error {
+	info, ok := o.Store.Info(offered.Key)
+	if ok && info.Version == offered.Pin.Version && o.validity.CheckPurges(offered.Key, &info) == purge.Alive {
+		return nil
+	}
+	return o.versions.CopyInfo(ctx, b, offered.Key, offered.From)
 }
 
 // fetchAhead starts parallel fetches from S3 for the byte range op.Part, and does not wait for them.
@@ -136,7 +145,7 @@ func (o *owner) confirm(ctx context.Context, b *buckets.Bucket, op *peerop.Confi
 		if extent.From != p.From && !o.Rings.Owns(p.Key, object.ExtentOf(extent.From), p.Pin.Size) {
 			continue
 		}
-		hasAskedS3, err := o.flights.Confirm(ctx, extent)
+		hasAskedS3, err := o.flights.Confirm(ctx, extent, op.RequestID)
 		if err != nil {
 			return nil, err
 		}

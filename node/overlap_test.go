@@ -14,9 +14,9 @@ import (
 	"rookery/node"
 )
 
-// confirmed turns a request into that of an S3 client for a name without a chosen lifetime.
+// confirmed makes a request strongly consistent, as for a name without a TTL.
 func confirmed(req *object.ReadRequest) *object.ReadRequest {
-	return withCacheControl(req, func(cc *object.CacheControl) { cc.NoCache, cc.Confirms = true, true })
+	return withCacheControl(req, func(cc *object.CacheControl) { cc.NoCache, cc.IsStrong = true, true })
 }
 
 // confirmingNode is a node that needs S3 for each read that has passed through its function request.

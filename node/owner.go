@@ -4,13 +4,16 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 
 	"rookery/internal/object"
 	"rookery/internal/object/peerop"
+	"rookery/internal/obs/trace"
 	"rookery/node/flight"
 	"rookery/node/internal/buckets"
 	"rookery/node/internal/lists"
-	"rookery/node/internal/validity"
+	"rookery/node/internal/tiers"
+	"rookery/node/version"
 	"rookery/store"
 )
 
@@ -18,8 +21,7 @@ import (
 // forwards a read to another node. Safe for concurrent use.
 type owner struct {
 	base
-	fetches  *infoFetches
-	finder   *finder
+	versions *version.Finder
 	lists    *lists.Cache
 	variants variantOwner
 	rechecks rechecks
@@ -36,13 +38,10 @@ type variantOwner interface {
 	MakeAhead(b *buckets.Bucket, key object.Key) error
 }
 
-// read executes a read for a client of this node.
-func (o *owner) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
-	return o.perform(ctx, b, peerop.Read{ReadRequest: req})
-}
-
-// readUntraced executes a read, for a client or for another node, without recording a span.
-func (o *owner) readUntraced(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
+// read executes a read once, for a client of this node or for another node, and records a trace span.
+func (o *owner) read(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (res *object.Result, err error) {
+	ctx, span := trace.Begin(ctx, trace.Unmeasured, "look up")
+	defer func() { endLookUp(span, res, err) }()
 	if req.Prewarm {
 		o.Store.Prewarm(req.Key)
 		background := *req
@@ -55,57 +54,61 @@ func (o *owner) readUntraced(ctx context.Context, b *buckets.Bucket, req *object
 	if err := o.validity.AwaitPurge(ctx, req.PurgeMark); err != nil {
 		return nil, err
 	}
-	return o.readCurrent(ctx, b, req)
-}
-
-// readCurrent serves a request without a Pin, which asks for the object's current version.
-func (o *owner) readCurrent(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
-	o.lists.CompareKey(&req.Key)
 	if req.Purpose == object.ToRecheck {
-		return o.recheck(ctx, b, req)
+		var end func()
+		if req, end, err = o.rechecks.await(ctx, req, o.Now()); err != nil {
+			return nil, err
+		}
+		defer end()
 	}
-	if mayHit(req) {
-		if res, err := o.entries.ReadHot(req); res != nil || err != nil {
-			return res, err
-		}
-		if res := o.entries.ReadDiskHit(req); res != nil {
-			return res, nil
-		}
+	if res, err = o.readCached(req); res != nil || err != nil {
+		return res, err
 	}
-	for restarts := 0; ; restarts++ {
-		res, err := o.findAndRead(ctx, b, req)
-		if err == nil {
-			if err = o.entries.KeepLargeHot(req, res); err != nil {
-				res = nil
-			}
-		}
-		if !errors.Is(err, object.ErrGone) || restarts == validity.MaxRestarts {
-			return res, err
-		}
-	}
-}
-
-// mayHit reports whether the cache alone may answer a read. A read that S3 must confirm skips the lookups for hits.
-func mayHit(req *object.ReadRequest) bool {
-	return !req.CacheControl.IsConfirming() || !req.CacheControl.NoCache
-}
-
-// findAndRead looks up the object's info, on this node's disk or at S3, and opens the bytes.
-func (o *owner) findAndRead(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
 	if req.Key.Variant != "" {
-		return o.variants.ReadCurrent(ctx, b, req)
+		res, err = o.variants.ReadCurrent(ctx, b, req)
+	} else {
+		res, err = o.readCurrent(ctx, b, req)
 	}
-	find := o.finder.find
-	if req.MaxSize > 0 {
-		find = o.finder.findSmall
+	if err == nil {
+		err = o.entries.KeepLargeHot(req, res)
 	}
-	f, err := find(ctx, b, req)
+	if err != nil {
+		return nil, restartIfGone(err, object.Version{})
+	}
+	return res, nil
+}
+
+// endLookUp ends the trace span of an operation.
+func endLookUp(span trace.Interval, res *object.Result, err error) {
+	if err == nil {
+		span.Text(trace.Source, res.Source.String())
+		span.Text(trace.Outcome, res.Outcome.String())
+	}
+	if errors.Is(err, object.ErrNotHeld) {
+		err = nil
+	}
+	span.End(err)
+}
+
+// readCached serves a plain hit from the hot set or the disk. It returns no result and no error for any other read.
+func (o *owner) readCached(req *object.ReadRequest) (*object.Result, error) {
+	o.lists.CompareKey(&req.Key)
+	if req.HasMissedHere || req.CacheControl.MustRevalidate() {
+		return nil, nil
+	}
+	if res, err := o.entries.ReadHot(req); res != nil || err != nil {
+		return res, err
+	}
+	return o.entries.ReadDiskHit(req), nil
+}
+
+// readCurrent finds the object's current version, in the cache or at S3, and opens its bytes.
+func (o *owner) readCurrent(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
+	f, err := o.versions.Current(ctx, b, req)
 	if err != nil {
 		return nil, err
 	}
-	if f.fetch != nil {
-		defer f.fetch.release()
-	}
+	defer f.Release()
 	res := o.validity.Result(&f.Found, newResult(req, &f))
 	if !f.Life.Keep {
 		return o.readBypass(ctx, b, req, f, res)
@@ -113,8 +116,8 @@ func (o *owner) findAndRead(ctx context.Context, b *buckets.Bucket, req *object.
 	res.Stored = f.Outcome == object.Miss && o.Store.Accepts(req.Key, f.Info.Size)
 	if !req.HeadOnly {
 		err := o.addBody(ctx, b, req, f, res)
-		if errors.Is(err, object.ErrGone) && f.fetch != nil {
-			f.fetch.retire() // the version was replaced: keep new readers from joining this fetch, so that they ask S3
+		if errors.Is(err, object.ErrGone) {
+			f.Retire()
 		}
 		if err != nil {
 			return nil, err
@@ -133,12 +136,29 @@ func (o *owner) findAndRead(ctx context.Context, b *buckets.Bucket, req *object.
 }
 
 // newResult returns the memory for a result. It is the caller's own if a small object has just been fetched or
-// confirmed. The caller can then reuse its request, because an info fetch keeps no pointer to it.
-func newResult(req *object.ReadRequest, f *found) *object.Result {
-	if f.fetch != nil && f.Life.Keep && f.Info.Size <= store.HotMax {
+// revalidated. The caller can then reuse its request, because a fetch keeps no pointer to it.
+func newResult(req *object.ReadRequest, f *version.Found) *object.Result {
+	if f.IsFetched() && f.Life.Keep && f.Info.Size <= store.HotMax {
 		return req.NewAnswer()
 	}
 	return new(object.Result)
+}
+
+// applyTier handles the external cache (the Tier) for a result whose bytes did not come with its info. It reports the
+// tier as the source if the version comes from there. If the bytes come from S3, it writes them to the tier.
+func (o *owner) applyTier(b *buckets.Bucket, key object.Key, f *version.Found, res *object.Result) {
+	isFromS3 := res.Source == object.SourceOrigin || res.Outcome == object.Miss && res.Source != object.SourceRedis
+	switch {
+	case f.Chunks() != nil:
+	case f.IsFromTier():
+		res.Source, res.Outcome, res.Stored, res.Collapsed = object.SourceRedis, f.Outcome, false, f.Collapsed
+		if f.Outcome == object.Miss { // the reader has joined another reader's revalidation
+			res.Outcome, res.ForwardStatus = object.Revalidated, http.StatusOK
+		}
+	case res.Length > 0 && isFromS3 && o.tiers.Takes(b, key, res.Info.Size):
+		isWhole := res.Length == res.Info.Size
+		o.tiers.Write(tiers.Write{Bucket: b, Key: key, Info: new(res.Info), IsFetched: true, IsWhole: isWhole})
+	}
 }
 
 // readPinned serves a request with a Pin, which asks for bytes of one specific version.
@@ -178,7 +198,7 @@ func (o *owner) readPart(ctx context.Context, req *object.ReadRequest, p *flight
 			return nil, object.ErrNotHeld
 		}
 	}
-	if err := o.openBody(ctx, req, found{}, p, res); err != nil {
+	if err := o.openBody(ctx, req, version.Found{}, p, res); err != nil {
 		return nil, err
 	}
 	o.entries.NameSource(req.Key, res)
@@ -193,7 +213,7 @@ func (o *owner) Resume(key object.Key, info *object.Info, from, to int64) (io.Re
 	if b == nil {
 		return nil, object.ErrUnknownBucket
 	}
-	res, err := o.readUntraced(o.Tasks.Context, b, &object.ReadRequest{
+	res, err := o.read(o.Tasks.Context, b, &object.ReadRequest{
 		Key: key.Clone(), Pin: new(info.Pin()), PurgeMark: o.validity.ReaderMark(key, info), Consumed: max(from, 1),
 		Range: object.Range{Kind: object.FromTo, First: from, Last: to - 1},
 	})

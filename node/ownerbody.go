@@ -7,13 +7,14 @@ import (
 	"rookery/internal/object"
 	"rookery/node/flight"
 	"rookery/node/internal/buckets"
+	"rookery/node/version"
 )
 
 // addBody adds the requested bytes to res, as far as this node owns them. The caller has checked the info against the
 // purges. Purges up to the info's purge index (its position in the purge log) do not affect the bytes, but a later
 // purge may cover them.
 func (o *owner) addBody(
-	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f found, res *object.Result,
+	ctx context.Context, b *buckets.Bucket, req *object.ReadRequest, f version.Found, res *object.Result,
 ) error {
 	from, to, err := req.Range.Resolve(f.Info.Size)
 	if err != nil {
@@ -28,12 +29,12 @@ func (o *owner) addBody(
 	if res.Length == 0 {
 		return nil
 	}
-	if !setFetchedBody(f.chunks(), mark, res) && !o.entries.SetSmallBody(req.Key, &f.Found, res) {
+	if !setFetchedBody(f.Chunks(), mark, res) && !o.entries.SetSmallBody(req.Key, &f.Found, res) {
 		if err := o.openBody(ctx, req, f, &flight.Part{S3: b.S3, Pin: f.Info.Pin(), PurgeMark: mark}, res); err != nil {
 			return err
 		}
 	}
-	if f.chunks() != nil && f.chunks().Overlaps(from, to) {
+	if f.Chunks() != nil && f.Chunks().Overlaps(from, to) {
 		// The reader's info fetch has downloaded these bytes. Report S3 as their source, even if they are stored by
 		// now.
 		if res.Outcome == object.Revalidated {
@@ -48,17 +49,17 @@ func (o *owner) addBody(
 // servedEnd returns the offset up to which this node, as the key's owner, serves a read of [from, to). For an uncached
 // object, the key's owner sends the first GET even if the range is in another node's extent. The key's owner therefore
 // also serves bytes of another node's extent, if it has stored them or is fetching them.
-func (o *owner) servedEnd(ctx context.Context, req *object.ReadRequest, f *found, from, to int64) int64 {
+func (o *owner) servedEnd(ctx context.Context, req *object.ReadRequest, f *version.Found, from, to int64) int64 {
 	key, end := req.Key, o.ownedEnd(req.Key, f.Info, from, to)
 	if end < to && !req.OnlyStored() {
 		// The owners of other extents cannot join this node's GETs, and would fetch the same bytes again. So wait for
 		// any info fetch that is about to deliver some of the bytes.
-		o.flights.AwaitInfoFetches(ctx, key, f.Info.Size, from, to)
+		o.versions.AwaitBytes(ctx, key, f.Info.Size, from, to)
 	}
 	if end > from {
 		return end
 	}
-	if f.chunks() == nil && !o.validity.IsLeased(key) {
+	if f.Chunks() == nil && !o.validity.IsLeased(key) {
 		// Any stored bytes here are a copy of another node's extent. A copy may be served only with a lease, so serve
 		// nothing.
 		return from
@@ -98,15 +99,15 @@ func setFetchedBody(f *flight.ChunkFetch, mark object.PurgeIndex, res *object.Re
 }
 
 // openBody opens a body for the bytes that res.Offset and res.Length describe, from the store or from S3, and waits for
-// the first bytes. It takes only S3, Pin and PurgeMark from version.
+// the first bytes. It takes only S3, Pin and PurgeMark from the part of.
 func (o *owner) openBody(
-	ctx context.Context, req *object.ReadRequest, f found, version *flight.Part, res *object.Result,
+	ctx context.Context, req *object.ReadRequest, f version.Found, of *flight.Part, res *object.Result,
 ) error {
-	pin := version.Pin
+	pin := of.Pin
 	b, err := o.flights.Open(ctx, flight.Part{
-		S3: version.S3, Key: req.Key, Info: f.Info, Pin: pin, PurgeMark: version.PurgeMark,
+		S3: of.S3, Key: req.Key, Info: f.Info, Pin: pin, PurgeMark: of.PurgeMark,
 		From: res.Offset, To: res.Offset + res.Length, OnlyStored: req.OnlyStored(), Consumed: req.Consumed,
-		NoReadAhead: req.NoReadAhead, MayLeaveEarly: mayLeaveEarly(req), CallRun: f.chunks(), Priority: req.Priority,
+		NoReadAhead: req.NoReadAhead, MayLeaveEarly: req.MayLeaveEarly(), CallRun: f.Chunks(), Priority: req.Priority,
 	})
 	if err != nil {
 		return err
@@ -120,7 +121,7 @@ func (o *owner) openBody(
 	}
 	mayHaveLaterGap := res.Source == object.SourceDisk && res.Outcome != object.Hit && pin.Strong()
 	if req.Asker != "" && mayHaveLaterGap {
-		res.Length = b.EndBeforeGap() - res.Offset
+		res.Length = b.EndBeforeGap(req.RequestID) - res.Offset
 	}
 	return nil
 }

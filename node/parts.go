@@ -5,6 +5,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/checksums"
 	"rookery/node/internal/copies"
 	"rookery/node/internal/entries"
 	"rookery/node/internal/fills"
@@ -16,6 +17,7 @@ import (
 	"rookery/node/internal/uploads"
 	"rookery/node/internal/validity"
 	"rookery/node/internal/variants"
+	"rookery/node/version"
 )
 
 // base holds the lower-level parts that the read path uses. Each part has its own package.
@@ -61,25 +63,31 @@ func newBase(o *Options, forFlights flight.Node) base {
 func assemble(o *Options) *Node {
 	forFlights := new(flightNode)
 	b := newBase(o, forFlights)
-	replaced := newReplacements(b, o.Purge, o.Changed)
-	infoStates.List(o.Transitions)
-	fetches := &infoFetches{base: b, transitions: o.Transitions}
-	resolver := &resolver{b, replaced, fetches}
+	parts := version.Parts{
+		Host: b.Host, Validity: b.validity, Entries: b.entries, Flights: b.flights, Remote: b.remote, Copies: b.copies,
+		Tiers: b.tiers, Uploads: b.uploads,
+	}
+	replaced := version.NewReplacements(parts, o.Purge, o.Changed)
+	versions := version.NewFinder(parts, replaced)
 	queries := lists.New(b.Host, lists.Options{
-		Validity: b.validity, Entries: b.entries, Remote: b.remote, Copies: b.copies, MarkFetches: fetches.markListed,
-		Changed: func(key object.Key, old object.Version) { o.Changed(key, old, false) }, Replaced: replaced.endListed,
+		Validity: b.validity, Entries: b.entries, Remote: b.remote, Copies: b.copies, MarkFetches: versions.ObserveList,
+		Changed: o.Changed, Replaced: replaced.EndListed,
 		Announcer: o.Announcer, Owners: o.ListOwners, Bytes: o.DocumentBytes,
 	})
-	owner := &owner{base: b, fetches: fetches, finder: &finder{b, fetches, resolver}, lists: queries}
+	owner := &owner{base: b, versions: versions, lists: queries}
 	owner.rechecks.last.Max = maxRechecks
 	router := &router{
 		base: b, replaced: replaced, lists: queries, owner: owner, lacksS3: o.LacksS3, offersS3: o.OffersS3,
 	}
 	derived := variants.New(b.Host, b.validity, b.entries, b.flights, b.remote, router.read)
 	derived.UseDeriver(o.Deriver)
+	verifier := checksums.New(b.Host, checksums.Options{
+		Validity: b.validity, Flights: b.flights, Read: router.read, EndDamaged: replaced.EndDamaged,
+	})
 
-	*forFlights = flightNode{b, replaced, []byteSource{b.tiers.OpenHeld, b.remote.OpenBytes, b.tiers.Open}}
-	fetches.resolve, b.remote.Local, owner.variants = resolver.resolve, owner.perform, derived
+	sources := []byteSource{b.tiers.OpenHeld, b.remote.OpenBytes, b.tiers.Open}
+	*forFlights = flightNode{base: b, versions: versions, replaced: replaced, verifier: verifier, sources: sources}
+	b.remote.Local, owner.variants = owner.perform, derived
 	return &Node{parts: b, lists: queries, owner: owner, router: router, variants: derived}
 }
 
@@ -93,7 +101,9 @@ type byteSource func(ctx context.Context, p *flight.Part) *flight.Get
 // flightNode implements flight.Node. It forwards each call from package flight to the part that is responsible for it.
 type flightNode struct {
 	base
-	replaced *replacements
+	versions *version.Finder
+	replaced *version.Replacements
+	verifier *checksums.Verifier
 	sources  []byteSource // tried in this order, before S3
 }
 
@@ -102,12 +112,22 @@ func (f *flightNode) PurgeMark(key object.Key, info *object.Info) object.PurgeIn
 	return f.validity.PurgeMark(key, info)
 }
 
+// AwaitBytes implements flight.Node.
+func (f *flightNode) AwaitBytes(ctx context.Context, key object.Key, size, from, to int64) bool {
+	return f.versions.AwaitBytes(ctx, key, size, from, to)
+}
+
 // DropInfo implements flight.Node.
-func (f *flightNode) DropInfo(key object.Key, v object.Version) { f.replaced.handleGone(key, v) }
+func (f *flightNode) DropInfo(key object.Key, v object.Version) { f.replaced.HandleGone(key, v) }
 
 // EndDamaged implements flight.Node.
 func (f *flightNode) EndDamaged(key object.Key, v object.Version, sum object.Field) {
-	f.replaced.endDamaged(key, v, sum)
+	f.replaced.EndDamaged(key, v, sum)
+}
+
+// VerifyLater implements flight.Node.
+func (f *flightNode) VerifyLater(key object.Key, pin object.Pin, info *object.Info) {
+	f.verifier.VerifyLater(key, pin, info)
 }
 
 // KeepHot implements flight.Node.

@@ -67,7 +67,7 @@ func testPurgeDuringFetch(t *testing.T, req *object.ReadRequest, scope purge.Sco
 	s3.put(old)
 	s3.hold(true)
 	before := old.Object
-	if etag[0] == etag[1] && object.StrongETag(etag[0]) {
+	if etag[0] == etag[1] && object.StrongETag(etag[0]) || !oldFirst { // a disputed request is repeated
 		before.Version = "" // the reader before the purge may get either version
 	}
 	first := n.background(req, before)
@@ -126,11 +126,9 @@ func TestPurgeDuringAbsence(t *testing.T) {
 		second := n.background(get("k"), now.Object)
 		s3.nextRequest(t)()
 		second.end(t, "the reader after the purge")
-		answerOld()
-		if err := <-first.ended; err == nil {
-			t.Error("the reader before the purge got an object that did not exist when S3 was asked")
-		}
 		s3.hold(false)
+		answerOld()
+		first.end(t, "the reader whose 404 is disputed")
 		synctest.Wait()
 		s3.requests()
 		n.read(t, get("k"), now.Object)
@@ -140,7 +138,7 @@ func TestPurgeDuringAbsence(t *testing.T) {
 	})
 }
 
-// A 404 from before a purge is not passed on to the next info fetch if a reader from after the purge waits there.
+// A 404 from before a purge is not passed on to a reader from after the purge.
 func TestPurgeDuringAbsenceWithWaitingReaders(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		n, s3, state := newHeldNode(t)
@@ -164,14 +162,15 @@ func TestPurgeDuringAbsenceWithWaitingReaders(t *testing.T) {
 			}
 			waiting <- err
 		}()
-		expectAtRest(t, "a second reader waits for the next info fetch", func() bool { return n.AllInfoFetchReaders(get("k").Key) == 2 })
+		expectAtRest(t, "a second reader waits with the first", func() bool { return n.AllInfoFetchReaders(get("k").Key) == 2 })
 		now := heldObject{testObject("k", "2", 1000), `"2"`, ""}
 		s3.put(now)
 		applyPurge(state, false, objectScope("k"))
 		after := n.background(get("k"), now.Object)
-		expectAtRest(t, "a third reader waits with it", func() bool { return n.AllInfoFetchReaders(get("k").Key) == 3 })
+		answer := s3.nextRequest(t)
 		s3.hold(false)
 		let()
+		answer()
 		after.end(t, "the reader after the purge")
 		<-first
 		<-waiting
@@ -281,7 +280,8 @@ func TestFetchFromBeforeMergedMarkIsNotJoined(t *testing.T) {
 			now := pattern.Object{Bucket: bucket, Key: "k", Version: "2", Size: 2000}
 			asked, answer := make(chan struct{}), make(chan struct{})
 			times := 0 // requests to S3
-			n := newSingleNode(t, &fakeOrigin{get: func(_ context.Context, f object.Fetch) (*object.Fetched, error) {
+			head := func(context.Context, object.Key) (*object.Info, error) { return infoOf(now, `"2"`), nil }
+			n := newSingleNode(t, &fakeOrigin{head: head, get: func(_ context.Context, f object.Fetch) (*object.Fetched, error) {
 				if times++; times > 1 {
 					return fetched(now, infoOf(now, `"2"`), f), nil
 				}
@@ -292,7 +292,7 @@ func TestFetchFromBeforeMergedMarkIsNotJoined(t *testing.T) {
 			done := make(chan struct{})
 			go func() {
 				defer close(done)
-				n.read(t, get("k"), old)
+				n.read(t, get("k"), now) // its response is disputed, so it asks again
 			}()
 			<-asked
 			c.pass(state)

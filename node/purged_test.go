@@ -134,11 +134,7 @@ func TestSoftPurgeServesStale(t *testing.T) {
 					}
 				}
 			}
-			if size <= mib { // the revalidation returns the new body
-				c.expectRequests("k", 0, 1)
-			} else {
-				c.expectRequests("k", 1, 1)
-			}
+			c.expectRequests("k", 1, 1)
 		}
 	})
 }
@@ -166,7 +162,7 @@ func TestSoftPurgeOfUnchangedObject(t *testing.T) {
 				t.Errorf("the source is %v, want memory", res.Source)
 			}
 		}
-		c.expectRequests("k", 0, 1)
+		c.expectRequests("k", 1, 0)
 	})
 }
 
@@ -182,7 +178,7 @@ func TestSoftPurgeKeepsStaleLimits(t *testing.T) {
 		if res := n.read(t, get("k"), o); res.Outcome != object.Revalidated {
 			t.Errorf("%v, want REVALIDATED", res.Outcome)
 		}
-		c.expectRequests("k", 0, 2)
+		c.expectRequests("k", 1, 1)
 		c.soft(everything)
 		c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
 		if res := n.read(t, get("k"), o); res.Outcome != object.Stale {

@@ -9,12 +9,12 @@ import (
 	"rookery/internal/testkit/s3test"
 )
 
-// unnamedRange returns a web client's range that names no version, of an object without a chosen lifetime.
+// unnamedRange returns a client's range that names no version, of an object with a TTL.
 func unnamedRange(key string, from, to int64) *object.ReadRequest {
 	return withPurpose(readOf(key, from, to), object.ToOpen)
 }
 
-func TestWhichRangesOfWebClientsAreConfirmed(t *testing.T) {
+func TestWhichRangesAreRevalidated(t *testing.T) {
 	immutable := s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=3600, immutable"}}}
 	for name, s := range map[string]struct {
 		size, cached, end int64
@@ -44,7 +44,7 @@ func TestWhichRangesOfWebClientsAreConfirmed(t *testing.T) {
 	}
 }
 
-func TestRangesOfWebClientsAreConfirmedOnceASecond(t *testing.T) {
+func TestRangesAreRevalidatedOnceASecond(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newWatching(t, func(c *testCluster) { c.fresh.StaleWhileRevalidate = 0 })
 		o := c.put("k", "1", 2*mib, s3test.Meta{})

@@ -7,7 +7,6 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
-	"rookery/node/internal/buckets"
 	"rookery/node/internal/timing"
 )
 
@@ -41,21 +40,23 @@ func (r *rechecks) begin(key object.Hash, now time.Time) (done chan struct{}, is
 	return done, true
 }
 
-// recheck runs on the key's owner, and serves a request whose Purpose is object.ToRecheck. It revalidates the object
-// with S3. But if another recheck of the key began less than timing.RecheckEvery ago, this request waits for that
-// recheck to finish, and is then served like an ordinary read.
-func (o *owner) recheck(ctx context.Context, b *buckets.Bucket, req *object.ReadRequest) (*object.Result, error) {
-	own := *req
-	own.Purpose = object.ToRead
-	if done, isNew := o.rechecks.begin(req.Key.Hash(), o.Now()); isNew {
-		defer close(done)
-		own.Purpose, own.CacheControl = object.ToRevalidate, req.CacheControl.WithNoCache()
-	} else {
-		select {
-		case <-done:
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
+// await returns the read that serves a recheck on the key's owner. That read revalidates the object with S3. But if
+// another recheck of the key began less than timing.RecheckEvery ago, await waits for that one, and returns an ordinary
+// read. The caller calls end after the read.
+func (r *rechecks) await(
+	ctx context.Context, req *object.ReadRequest, now time.Time,
+) (read *object.ReadRequest, end func(), err error) {
+	read = new(*req)
+	read.Purpose, read.HasMissedHere = object.ToRead, false
+	done, isNew := r.begin(req.Key.Hash(), now)
+	if isNew {
+		read.Purpose, read.CacheControl = object.ToRevalidate, req.CacheControl.WithNoCache()
+		return read, func() { close(done) }, nil
 	}
-	return o.readUntraced(ctx, b, &own)
+	select {
+	case <-done:
+		return read, func() {}, nil
+	case <-ctx.Done():
+		return nil, nil, ctx.Err()
+	}
 }

@@ -136,26 +136,21 @@ func TestDeletionEndsAllCopies(t *testing.T) {
 	})
 }
 
-// The purge covers the new version too. Its bytes are kept after a HEAD, unless S3 has a third version by then.
+// The purge covers the new version too, so the GET for its bytes follows the purge.
 func TestNewBytesAreKeptAfterThePurge(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		for _, changesAgain := range []bool{false, true} {
-			c := newWatching(t)
+		for _, last := range []string{"2", "3"} {
+			c := newWatching(t, withoutStaleIfError)
 			owner, _ := c.owner("k")
 			c.readThroughAll(t, get("k"), c.put("k", "1", 2*mib, s3test.Meta{}))
-			second := c.put("k", "2", 2*mib, s3test.Meta{})
-			last, gets := second, 1
-			c.applied = func(context.Context) {
-				if changesAgain {
-					last, gets = c.put("k", "3", 2*mib, s3test.Meta{}), 2
-				}
-			}
+			c.put("k", "2", 2*mib, s3test.Meta{})
+			c.applied = func(context.Context) { c.put("k", last, 2*mib, s3test.Meta{}) }
 			c.s3.Forget()
-			owner.read(t, withCacheControl(get("k"), wantsNoCache), second)
+			owner.read(t, withCacheControl(get("k"), wantsNoCache), c.object("k", last, 2*mib))
 			c.settle(t)
 			c.expectPurges(t, 1)
-			c.readThroughAll(t, get("k"), last)
-			c.expectRequests("k", 1, gets)
+			c.readThroughAll(t, get("k"), c.object("k", last, 2*mib))
+			c.expectRequests("k", 1, 1)
 		}
 	})
 }

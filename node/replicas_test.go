@@ -58,7 +58,7 @@ func TestHitsWhileBreakerIsOpen(t *testing.T) {
 		n.read(t, get("cold"), cold)
 		n.read(t, get("strict"), strict)
 		c.expectRequests("cold", 0, 4)
-		c.expectRequests("strict", 0, 1)
+		c.expectRequests("strict", 1, 0)
 	})
 }
 
@@ -92,7 +92,7 @@ func TestReplicaAnswersExpireEarly(t *testing.T) {
 		if res = n.read(t, get("k"), now); res.Info.Replica {
 			t.Error("the first replica's answer is marked")
 		}
-		c.expectRequests("k", 0, 1)
+		c.expectRequests("k", 1, 1)
 	})
 }
 
@@ -115,7 +115,7 @@ func TestReplicaRevalidatesForThirtySeconds(t *testing.T) {
 		if res := n.read(t, get("k"), o); res.Outcome != object.Revalidated || res.TTL != time.Hour {
 			t.Errorf("%v, fresh for %v", res.Outcome, res.TTL)
 		}
-		c.expectRequests("k", 0, 1)
+		c.expectRequests("k", 1, 0)
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/testkit/s3test"
+	"rookery/node"
 )
 
 func cacheControl(value string) s3test.Meta {
@@ -46,18 +47,18 @@ func TestNoCacheRevalidatesEachTime(t *testing.T) {
 		_, others := c.owner("k")
 		read := putNoCache(t, c, others[0], 2*mib)
 		for i := range 3 {
-			if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != 304 {
+			if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != 200 {
 				t.Errorf("read %d: %v, S3 answered %d", i, res.Outcome, res.ForwardStatus)
 			}
 		}
-		c.expectRequests("k", 0, 3)
+		c.expectRequests("k", 3, 0)
 		if promised, _ := c.s3.Bytes(bucket, "k"); promised != 0 {
 			t.Errorf("%d bytes were fetched again", promised)
 		}
 	})
 }
 
-// Readers that arrived before a conditional request was sent share it. Those that arrive while it
+// Readers that arrived before a revalidation was sent share it. Those that arrive while it
 // is in progress share the next one.
 func TestNoCacheReadersShareRequests(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
@@ -79,7 +80,7 @@ func TestNoCacheReadersShareRequests(t *testing.T) {
 		c.awaitReaders(t, later+1)
 		gate.Open()
 		readers.Wait()
-		c.expectRequests("k", 0, 2)
+		c.expectRequests("k", 2, 0)
 		if n := c.s3.Count("", bucket, "k"); n != 2 {
 			t.Errorf("%d requests", n)
 		}
@@ -108,7 +109,7 @@ func TestNoCacheMissIsNotSharedWithLaterReaders(t *testing.T) {
 		next.Open()
 		readers.Wait()
 		c.settle(t)
-		c.expectRequests("k", 0, 2)
+		c.expectRequests("k", 1, 1)
 		if promised, _ := c.s3.Bytes(bucket, "k"); promised != 1000 {
 			t.Errorf("%d bytes were announced, want them once", promised)
 		}
@@ -136,11 +137,11 @@ func TestFreshAnswerServesLaterReaders(t *testing.T) {
 		c.awaitReaders(t, 21)
 		gate.Open()
 		readers.Wait()
-		c.expectRequests("k", 0, 1)
+		c.expectRequests("k", 1, 0)
 	})
 }
 
-// Readers that wait for the next info fetch get the error of the current one.
+// Readers that arrive during a failing fetch share one further fetch, and its error.
 func TestErrorIsSharedWithLaterReaders(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, []string{"alone"})
@@ -165,12 +166,11 @@ func TestErrorIsSharedWithLaterReaders(t *testing.T) {
 		elapse(100 * time.Millisecond)
 		gate.Open()
 		readers.Wait()
-		c.expectRequests("k", 1, 3) // one info fetch with three attempts, and the HEAD that overlaps it
+		c.expectRequests("k", 4, 2) // two fetches with three attempts each
 	})
 }
 
-// Parts and very large objects are revalidated by a HEAD. If the object has changed, the new bytes
-// are fetched once.
+// Parts and very large objects are revalidated by a HEAD too. If the object has changed, the new bytes are fetched once.
 func TestPartIsRevalidatedByHead(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		c := newCluster(t, []string{"alone"})
@@ -198,6 +198,11 @@ func TestPartIsRevalidatedByHead(t *testing.T) {
 	})
 }
 
+// revalidatingByGet makes a cluster's bucket send conditional GETs, as a mirror's does.
+func revalidatingByGet(c *testCluster) {
+	c.adjustNode = withBucket(func(b *node.Bucket) { b.RevalidatesByGet = true })
+}
+
 // A 304 with other validators than the stored ones does not renew the object.
 func TestNotModifiedWithOtherValidators(t *testing.T) {
 	for name, header := range map[string]http.Header{
@@ -205,13 +210,13 @@ func TestNotModifiedWithOtherValidators(t *testing.T) {
 		"another date": {"Last-Modified": {"Fri, 02 Jan 2026 03:04:06 GMT"}},
 	} {
 		runInBubble(t, name, func(t *testing.T) {
-			c := newCluster(t, []string{"alone"})
+			c := newCluster(t, []string{"alone"}, revalidatingByGet)
 			read := putNoCache(t, c, c.nodes["alone"], 1000)
 			c.s3.Script(bucket, "k", s3test.Stub{Method: "GET", Status: 304, Header: header})
 			if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != 200 {
-				t.Errorf("%v, S3 answered %d, want 200 from the HEAD", res.Outcome, res.ForwardStatus)
+				t.Errorf("%v, S3 answered %d, want 200 from a second GET", res.Outcome, res.ForwardStatus)
 			}
-			c.expectRequests("k", 1, 1)
+			c.expectRequests("k", 0, 2)
 		})
 	}
 }
@@ -219,7 +224,7 @@ func TestNotModifiedWithOtherValidators(t *testing.T) {
 // Some S3 servers send a 304 without validators. It confirms the version in the request's condition.
 func TestNotModifiedWithoutValidators(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := newCluster(t, []string{"alone"})
+		c := newCluster(t, []string{"alone"}, revalidatingByGet)
 		read := putNoCache(t, c, c.nodes["alone"], 1000)
 		c.s3.Script(bucket, "k", s3test.Stub{Method: "GET", Status: 304, Header: http.Header{"Etag": nil, "Last-Modified": nil}})
 		if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != 304 {
@@ -229,48 +234,58 @@ func TestNotModifiedWithoutValidators(t *testing.T) {
 	})
 }
 
-func TestNewHeadersArriveFromAStoreWhose304HasNoDate(t *testing.T) {
-	for name, lacks := range map[string]http.Header{
-		"no validators": {"Etag": nil, "Last-Modified": nil}, "only an ETag": {"Last-Modified": nil},
+// An origin whose HEADs fail sends the bytes three more times, and then gets conditional GETs for a while.
+func TestAnOriginThatRefusesHeadsGetsConditionalGets(t *testing.T) {
+	for name, head := range map[string]s3test.Stub{
+		"302": {Status: 302}, "204": {Status: 204}, "404": {Status: 404}, "405": {Status: 405}, "500": {Status: 500},
+		"501": {Status: 501}, "no type": {Header: http.Header{"Content-Type": nil}},
 	} {
 		runInBubble(t, name, func(t *testing.T) {
 			c := newCluster(t, []string{"alone"})
-			n := c.nodes["alone"]
-			read := putNoCache(t, c, n, 1000)
-			c.s3.Script(bucket, "k", s3test.Stub{Method: "GET", Status: 304, Header: lacks})
-			read()
-			corrected := cacheControl("no-cache")
-			corrected.Header.Set("Content-Type", "text/html")
-			corrected.LastModified = s3test.LastModified.Add(time.Hour)
-			c.put("k", "1", 1000, corrected)
-			c.s3.Forget()
-			if got := read().Info.Get("Content-Type"); got != "text/html" {
-				t.Errorf("got the type %q, want the corrected one", got)
+			read := putNoCache(t, c, c.nodes["alone"], 1000)
+			head.Method = http.MethodHead
+			c.s3.Everything(&head)
+			for i, want := range []int{200, 200, 200, 304, 304} {
+				if res := read(); res.Outcome != object.Revalidated || res.ForwardStatus != want {
+					t.Errorf("read %d: got %v by a %d, want a revalidation by a %d", i, res.Outcome, res.ForwardStatus, want)
+				}
 			}
-			c.expectRequests("k", 1, 0)
+			c.s3.Everything(nil)
 			c.s3.Forget()
-			n.read(t, get("k"), c.put("k", "2", 1000, corrected))
-			c.expectRequests("k", 1, 1)
+			c.clock.pass(time.Minute)
+			read()
+			c.expectRequests("k", 1, 0)
 		})
 	}
 }
 
-func TestAStoreWithDateless304sMayRefuseHeads(t *testing.T) {
-	for _, status := range []int{403, 405, 501} {
-		inBubble(t, func(t *testing.T) {
+func TestOccasionalRefusalsDoNotReplaceHeads(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		c := newCluster(t, []string{"alone"})
+		read := putNoCache(t, c, c.nodes["alone"], 1000)
+		for range 5 {
+			c.s3.Script(bucket, "k", s3test.Stub{Method: http.MethodHead, Status: http.StatusMethodNotAllowed})
+			read()
+			read()
+		}
+		c.expectRequests("k", 10, 5)
+	})
+}
+
+// A proxy may respond to all HEADs with 404. Once a HEAD has succeeded, a 404 needs no second request.
+func TestADeletionCostsOneRequestOnceHeadsHaveWorked(t *testing.T) {
+	for name, hasWorked := range map[string]bool{"at first": false, "after a revalidation": true} {
+		runInBubble(t, name, func(t *testing.T) {
 			c := newCluster(t, []string{"alone"})
-			read := putNoCache(t, c, c.nodes["alone"], 1000)
-			c.s3.Choose(func(r s3test.Request) s3test.Stub {
-				if r.Method == http.MethodHead {
-					return s3test.Stub{Status: status}
-				}
-				return s3test.Stub{Header: http.Header{"Etag": nil, "Last-Modified": nil}}
-			})
-			for range 3 {
-				if res := read(); res.Outcome != object.Revalidated {
-					t.Errorf("with %d for HEADs: got %v, want a revalidation", status, res.Outcome)
-				}
+			n, gets := c.nodes["alone"], 1
+			if read := putNoCache(t, c, n, 1000); hasWorked {
+				read()
+				gets = 0
 			}
+			c.s3.Forget()
+			c.s3.Delete(bucket, "k")
+			n.expectStatus(t, get("k"), http.StatusNotFound)
+			c.expectRequests("k", 1, gets)
 		})
 	}
 }
@@ -278,7 +293,7 @@ func TestAStoreWithDateless304sMayRefuseHeads(t *testing.T) {
 // The caching headers of a 304 replace the stored ones.
 func TestNotModifiedUpdatesFreshness(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		c := newCluster(t, []string{"alone"})
+		c := newCluster(t, []string{"alone"}, revalidatingByGet)
 		n := c.nodes["alone"]
 		o := c.put("k", "1", 1000, cacheControl("max-age=1"))
 		n.read(t, get("k"), o)
@@ -349,16 +364,16 @@ func TestStaleWhileRevalidateAsksOncePerCluster(t *testing.T) {
 				t.Errorf("%s: %v, want HIT", name, res.Outcome)
 			}
 		}
-		c.expectRequests("k", 0, 1)
+		c.expectRequests("k", 1, 0)
 	})
 }
 
 // stale-if-error applies to each kind of error, until its limit.
 func TestStaleIfErrorForEachError(t *testing.T) {
 	for name, failure := range map[string]struct {
-		stub   s3test.Stub
-		status int
-		gets   int
+		stub     s3test.Stub
+		status   int
+		attempts int
 	}{
 		"500":     {s3test.Stub{Status: 500}, 500, 3},
 		"503":     {s3test.Stub{Status: 503, Code: "SlowDown"}, 503, 12}, // S3 has just served a request
@@ -377,7 +392,7 @@ func TestStaleIfErrorForEachError(t *testing.T) {
 				res.ForwardStatus != failure.status || res.TTL != -4*time.Minute {
 				t.Errorf("%v, S3 answered %d, fresh for %v", res.Outcome, res.ForwardStatus, res.TTL)
 			}
-			c.expectRequests("k", 0, failure.gets)
+			c.expectRequests("k", 2, failure.attempts-2) // a GET replaces a HEAD that fails twice
 			c.clock.pass(7 * time.Minute)
 			if _, err := n.Open(context.Background(), get("k")); err == nil {
 				t.Error("served after the limit of stale-if-error")

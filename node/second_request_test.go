@@ -7,7 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/VictoriaMetrics/metrics"
+
 	"rookery/internal/object"
+	"rookery/internal/retry"
 	"rookery/node"
 )
 
@@ -87,6 +90,9 @@ func TestOtherArrivalsHedgeNothingEarly(t *testing.T) {
 		"one attempt":           {bad: connection{delay: slow}, attempts: 1, others: []arrival{{late, get("k")}}},
 		"a body of a weak ETag": {version: "weak", bad: connection{rate: 120_000}, others: []arrival{{late, get("k")}}},
 		"a large body":          {size: 2 * mib, bad: connection{rate: 3 * mib}, others: []arrival{{late, get("k")}}},
+		"another range of the same blocks": {
+			size: 20 * mib, bad: connection{delay: slow}, first: part, others: []arrival{{late, readOf("k", 7, 100_001)}},
+		},
 		"another part": {
 			size: 20 * mib, bad: connection{delay: slow}, first: part, others: []arrival{{late, readOf("k", 8*mib, 9*mib)}}, gets: 2,
 		},
@@ -129,16 +135,15 @@ func TestSecondRequestsAreOnlyTrialsWhileAllIsSlow(t *testing.T) {
 	})
 }
 
-// pauseHedger allows a second request after a number of refusals.
-type pauseHedger struct {
-	refusals   int
-	isReplaced bool
+// creditAfter returns a credit for s3.hedge that allows a second request after a number of refusals.
+func creditAfter(refusals int) *retry.Credit {
+	return &retry.Credit{
+		Policy: retry.HedgePolicy{Quantile: 0.95, MaxExtra: 1}, HasSlot: func() bool { refusals--; return refusals < 0 },
+		Won: new(metrics.Counter), Lost: new(metrics.Counter), Withheld: new(metrics.Counter),
+	}
 }
 
-func (h *pauseHedger) Delay() time.Duration { return 40 * time.Millisecond }
-func (h *pauseHedger) Reserve() bool        { h.refusals--; return h.refusals < 0 }
-func (h *pauseHedger) End(isReplaced bool)  { h.isReplaced = isReplaced }
-
+// A body may pause for as long as the bucket's headers have taken, which is 40 ms here.
 func TestHedgeCoversASmallBodyThatPauses(t *testing.T) {
 	for name, c := range map[string]struct {
 		size     int64
@@ -154,14 +159,18 @@ func TestHedgeCoversASmallBodyThatPauses(t *testing.T) {
 	} {
 		runInBubble(t, name, func(t *testing.T) {
 			n, s3 := startTimedNode(t, withoutRetries)
-			hedger := &pauseHedger{refusals: c.refusals}
-			c.bad.hedger = hedger
+			s3.serve(connection{delay: 40 * time.Millisecond})
+			for i := range 20 {
+				n.read(t, head(fmt.Sprint(i)), s3.put(fmt.Sprint(i), "1", 1))
+			}
+			c.bad.credit = creditAfter(c.refusals)
 			o := s3.put("k", "1", c.size)
 			s3.serve(connection{}, c.bad)
 			took := n.startRead(t, get("k"), o)()
 			synctest.Wait()
-			if took.Round(time.Millisecond) != c.want || hedger.isReplaced != (c.gets == 2) {
-				t.Errorf("the read took %v (replaced: %t), want %v", took, hedger.isReplaced, c.want)
+			isReplaced := c.bad.credit.Won.Get() == 1
+			if took.Round(time.Millisecond) != c.want || isReplaced != (c.gets == 2) {
+				t.Errorf("the read took %v (replaced: %t), want %v", took, isReplaced, c.want)
 			}
 			s3.expectRequests(t, 0, c.gets)
 		})

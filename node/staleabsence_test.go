@@ -65,15 +65,17 @@ func passing(d time.Duration) func(*testing.T, *purgedCluster) {
 }
 
 func TestWhenA404IsServedStale(t *testing.T) {
-	confirming := directives(object.CacheControl{NoCache: true, Confirms: true})
-	strict := func(c *testCluster) { c.fresh.NotFound, c.fresh.Forbidden = 0, 0 }
-	const pastTheWindow = 59*time.Minute + 5*time.Second // but within the hour after the 404's lifetime
+	strong := directives(object.CacheControl{NoCache: true, IsStrong: true})
+	uncached := func(c *testCluster) { c.fresh.NotFound, c.fresh.Forbidden = 0, 0 }
+	noTTL := func(c *testCluster) { c.fresh.Basis = object.Unstated }
+	const pastTheWindow = 59*time.Minute + 5*time.Second // but within the hour after the 404's TTL
 	for name, s := range map[string]absenceCase{
-		"a 500":            {isStale: true},
-		"no response":      {failure: &s3test.Stub{Drop: true}, isStale: true},
-		"a timeout":        {failure: &s3test.Stub{Silent: true}, isStale: true},
-		"negative_404: 0":  {setUp: strict, isStale: true},
-		"a confirmed read": {control: confirming, isStale: true},
+		"a 500":                      {isStale: true},
+		"no response":                {failure: &s3test.Stub{Drop: true}, isStale: true},
+		"a timeout":                  {failure: &s3test.Stub{Silent: true}, isStale: true},
+		"negative_404: 0":            {setUp: uncached, isStale: true},
+		"no TTL":                     {setUp: noTTL},
+		"a strongly consistent read": {setUp: noTTL, control: strong},
 		"an open breaker": {
 			setUp: func(c *testCluster) { c.protection.Breaker.FailureThreshold = 1 },
 			between: func(t *testing.T, c *purgedCluster) {
@@ -89,14 +91,13 @@ func TestWhenA404IsServedStale(t *testing.T) {
 		},
 		"near the end":             {between: passing(pastTheWindow), isStale: true},
 		"too old":                  {between: passing(time.Hour)},
-		"too old to be confirmed":  {between: passing(pastTheWindow), control: confirming},
 		"the built-in time":        {setUp: func(c *testCluster) { c.fresh.HasStaleIfError = false }},
 		"stale_if_error: 0":        {setUp: func(c *testCluster) { c.fresh.StaleIfError = 0 }},
 		"SlowDown":                 {failure: &s3test.Stub{Status: http.StatusServiceUnavailable, Code: "SlowDown"}},
 		"a 429":                    {failure: &s3test.Stub{Status: http.StatusTooManyRequests}},
 		"a refusal":                {failure: &s3test.Stub{Status: http.StatusForbidden}},
 		"no-cache":                 {control: directives(object.CacheControl{NoCache: true})},
-		"S3 has shown it a reader": {control: confirming.AfterConfirmation()},
+		"S3 has shown it a reader": {control: strong.AfterRevalidation()},
 		"a part":                   {key: func(k *object.Key) { k.Part = 1 }},
 		"a purge":                  {between: func(_ *testing.T, c *purgedCluster) { c.purge(objectScope("k")) }},
 		"a soft purge":             {between: func(_ *testing.T, c *purgedCluster) { c.soft(everything) }},
@@ -112,7 +113,7 @@ func TestWhenA404IsServedStale(t *testing.T) {
 				n.ApplyListing(&object.Listing{Bucket: bucket, Sent: c.clock.now(), Entries: []object.ListEntry{{Name: "k"}}})
 			}
 		}},
-		"a later 403": {setUp: strict, between: func(t *testing.T, c *purgedCluster) {
+		"a later 403": {setUp: uncached, between: func(t *testing.T, c *purgedCluster) {
 			c.s3.Script(bucket, "k", s3test.Stub{Status: http.StatusForbidden})
 			c.nodes[three[0]].expectStatus(t, get("k"), http.StatusForbidden)
 		}},
@@ -126,8 +127,8 @@ func TestWhenA404IsServedStale(t *testing.T) {
 	}
 }
 
-// An outage also ends the subscription. The bucket then has the limits of the profile strict.
-func TestAFollowedBucketServes404sStaleLikeAStrictOne(t *testing.T) {
+// An outage also ends the subscription, so the window begins with S3's last response.
+func TestAFollowedBucketServes404sStaleWithoutTheirTTL(t *testing.T) {
 	for name, wait := range map[string]time.Duration{"within stale_if_error": 0, "after it": time.Hour} {
 		var hasFallenBack atomic.Bool
 		runInBubble(t, name, absenceCase{

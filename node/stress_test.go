@@ -354,7 +354,7 @@ func (s *stress) expectHealthy(t *testing.T, keys []string) {
 }
 
 // readHealthy reads a whole object. An object without a strong ETag that is larger than the store
-// may be cut: it has one GET, which does not wait for slow readers (docs/dev/limits.md).
+// may be cut: it has one GET, which does not wait for slow readers (see package flight).
 func (s *stress) readHealthy(t *testing.T, n *testNode, v stressVersion) {
 	t.Helper()
 	if strong := v.meta.ETag == "" && !v.meta.NoETag; strong || v.object.Size < stressCapacity/2 {

@@ -17,6 +17,12 @@ var suspectCauses = map[string]func(c *purgedCluster, names ...string){
 			c.states[name].MergeMarks(c.number, bucket, c.number-1)
 		}
 	},
+	"a lost writer": func(c *purgedCluster, names ...string) {
+		c.number++
+		for _, name := range names {
+			c.states[name].MergeMarks(c.number, bucket, purge.ConfirmAll, "writer")
+		}
+	},
 	"another council": func(c *purgedCluster, names ...string) { c.joinCouncil([16]byte{2}, names...) },
 }
 
@@ -44,7 +50,7 @@ func TestSuspectObjectIsRevalidated(t *testing.T) {
 					t.Errorf("%v, want REVALIDATED", res.Outcome)
 				}
 				c.settle(t)
-				c.expectRequests("k", 0, 1)
+				c.expectRequests("k", 1, 0)
 				for range 2 {
 					for _, n := range c.nodes {
 						if res := n.read(t, get("k"), c.object("k", "1", size)); res.Outcome != object.Hit {
@@ -54,7 +60,7 @@ func TestSuspectObjectIsRevalidated(t *testing.T) {
 						n.expectStatus(t, get("none"), 404)
 					}
 				}
-				c.expectRequests("k", 0, 1)
+				c.expectRequests("k", 1, 0)
 				c.expectRequests("none", 0, 1)
 			})
 			runInBubble(t, cause+"/overwritten", func(t *testing.T) {
@@ -94,6 +100,38 @@ func TestSuspectObjectIsNotServedWithoutS3(t *testing.T) {
 	}
 }
 
+// After a lost writer has settled its mark, every node serves stale objects in an outage, but only then, and only with
+// a lease.
+func TestASettledMarkDoesNotEndStaleIfError(t *testing.T) {
+	runInBubble(t, "settled", func(t *testing.T) {
+		c := newPurged(t, three)
+		sizes := map[string]int64{"small": 1000, "large": 2 * mib}
+		for key, size := range sizes {
+			c.readEverywhere(t, key, "1", size, s3test.Meta{})
+		}
+		c.readEverywhere(t, "overwritten", "1", 1000, s3test.Meta{})
+		suspectCauses["a lost writer"](c, three...)
+		for _, state := range c.states {
+			state.Settle("writer", c.number)
+		}
+		c.nodes[three[0]].read(t, get("overwritten"), c.put("overwritten", "2", 1000, s3test.Meta{}))
+		c.s3.Everything(&s3test.Stub{Status: 500, Code: "InternalError"})
+		for name, n := range c.nodes {
+			for key, size := range sizes {
+				if res := n.read(t, get(key), c.object(key, "1", size)); res.Outcome != object.Stale {
+					t.Errorf("%s through %s: %v, want STALE", key, name, res.Outcome)
+				}
+			}
+		}
+		for _, state := range c.states {
+			state.Revoke()
+		}
+		for _, n := range c.nodes {
+			n.expectStatus(t, get("small"), 503)
+		}
+	})
+}
+
 // An object without a strong ETag that may have been purged is fetched again, once.
 func TestSuspectWeakObjectIsFetchedAgain(t *testing.T) {
 	for cause, makeSuspect := range suspectCauses {
@@ -126,7 +164,7 @@ func TestObjectIsSuspectOnOneNode(t *testing.T) {
 			for i := range 2 {
 				n.read(t, get("k"), c.object("k", "1", 2*mib))
 				c.settle(t)
-				c.expectRequests("k", 0, i+1)
+				c.expectRequests("k", i+1, 0)
 			}
 			if res := owner.read(t, get("k"), c.object("k", "1", 2*mib)); res.Outcome != object.Hit {
 				t.Errorf("the owner: %v, want a hit", res.Outcome)

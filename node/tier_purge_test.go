@@ -77,7 +77,7 @@ func TestRecordOfAReplacedObject(t *testing.T) {
 		c.joinCouncil(2)
 		c.replaceNodes()
 		c.expect(get("other"), other, object.Miss, object.SourceOrigin)
-		c.expectRequests("other", 0, 1)
+		c.expectRequests("other", 1, 1)
 		c.nodes["alone"].expectStatus(t, get("deleted"), 404)
 		if c.replaced != 1 {
 			t.Error("a record of another council has caused a purge, which cannot cover it")

@@ -99,7 +99,7 @@ func TestS3ConfirmsARecord(t *testing.T) {
 				c.expect(get(whole.Key), whole, outcome, object.SourceRedis)
 				c.expect(coldRange(part.Key, 5, 9), part, outcome, object.SourceRedis)
 				requests := map[object.Outcome]int{object.Revalidated: 1}[outcome]
-				c.expectRequests(whole.Key, 0, requests)
+				c.expectRequests(whole.Key, requests, 0)
 				c.expectRequests(part.Key, requests, 0)
 				c.expectNoBytes(whole.Key)
 				c.expectTraffic(2, 2*requests)
@@ -134,7 +134,7 @@ func TestRecordsWithoutALeaseOrS3(t *testing.T) {
 				t.Errorf("without a lease: %v", res.Outcome)
 			}
 		}
-		c.expectRequests("k", 0, 3)
+		c.expectRequests("k", 3, 0)
 		c.expectNoBytes("k")
 		if c.rest(); c.tier.puts != 1 {
 			t.Errorf("the record was written %d times, want once", c.tier.puts)
@@ -274,9 +274,9 @@ func TestRecordsBeyondTheMemoryAreReadAgain(t *testing.T) {
 		confirm := make(chan struct{})
 		b := n.BucketSettings(bucket)
 		s3 := b.Origin
-		b.Origin = &fakeOrigin{get: func(ctx context.Context, f object.Fetch) (*object.Fetched, error) {
+		b.Origin = &fakeOrigin{head: func(ctx context.Context, key object.Key) (*object.Info, error) {
 			<-confirm
-			return s3.Get(ctx, f, object.Attempt{})
+			return s3.Head(ctx, key, object.Attempt{})
 		}}
 		n.Use(n.Prepare(map[string]node.Bucket{bucket: b}))
 		var readers sync.WaitGroup

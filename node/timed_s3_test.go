@@ -13,6 +13,7 @@ import (
 	"rookery/internal/lib/pattern"
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
+	"rookery/internal/retry"
 	"rookery/node"
 	"rookery/ring"
 )
@@ -43,9 +44,9 @@ type connection struct {
 	maxIdle  time.Duration // S3 closes the connection if the body is not read for so long
 	slot     object.Slot
 	socket   object.Socket
-	hedger   object.Hedger
-	err      error // replaces the response
-	breaksAt int64 // the body fails after so many bytes
+	credit   *retry.Credit // of s3.hedge
+	err      error         // replaces the response
+	breaksAt int64         // the body fails after so many bytes
 }
 
 // timedRequest is an entry in the log of a timedS3.
@@ -128,6 +129,7 @@ func (s *timedS3) begin(ctx context.Context, r *timedRequest, a object.Attempt) 
 		}
 		a.Queued(false)
 	}
+	c.credit.Cover(a)
 	return o, c, cmp.Or(pause.For(ctx, cmp.Or(c.delay, roundTrip)), c.err)
 }
 
@@ -161,7 +163,7 @@ func (s *timedS3) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*o
 	defer s.mu.Unlock()
 	res := fetched(o, info, f)
 	res.Body = &timedBody{from: res.Body, ctx: ctx, s3: s, connection: c, request: r, lastRead: time.Now()}
-	res.Slot, res.Socket, res.Hedger, r.isOpen = c.slot, c.socket, c.hedger, true
+	res.Slot, res.Socket, r.isOpen = c.slot, c.socket, true
 	return res, nil
 }
 

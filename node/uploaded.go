@@ -33,7 +33,7 @@ func (n *Node) StoreUpload(ctx context.Context, key object.Key, etag string, bod
 	n.parts.Store.Prewarm(key)
 	uploaded, s3 := *b, *b.S3
 	uploaded.Origin, uploaded.S3, uploaded.IsUpload = &upload{b.Origin, key, etag, body}, &s3, true
-	s3.Getter = uploaded.Origin
+	s3.Origin = uploaded.Origin
 	res, err := n.owner.read(ctx, &uploaded, &object.ReadRequest{Key: key})
 	if err != nil {
 		return fmt.Errorf("cache an upload: %w", err)

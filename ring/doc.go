@@ -5,4 +5,7 @@
 //
 // Every request reads a Snapshot, which is immutable and needs no locks. Package cluster keeps
 // the list of members and stores a new Snapshot when it changes.
+//
+// The tests compare the ring with buraksezer/consistent v1. Earlier versions of that module depend on the order of
+// joining.
 package ring

@@ -91,11 +91,59 @@
 //
 // # Eviction
 //
-// Package eviction chooses the segment to evict (the victim), and docs/dev/eviction.md has the measurements. An
+// Package eviction chooses the segment to evict (the victim), and its comment has the measurements. An
 // eviction reads the victim twice in large pieces, and uses the index only for the records that it copies. Reserves
 // (space that is set aside for certain objects) keep no state on the disk. They are still enforced from the first write
 // after a start, because the store counts a victim's reserved bytes before it evicts the victim.
 //
 // The hot set's admission filter maximises the number of hits and not the bytes served, because large objects are cheap
 // to send from the disk.
+//
+// Pebble's compactions pause, so that requests get two thirds of a single processor (timeslice.go). If requests get
+// only one third, the p99 of misses beside evictions is four to five times as high.
+//
+// # Accepted limits
+//
+//   - A killed process loses its queued writes, and the index entries that it made for main segments in its last
+//     second. An info that it had replaced can then return until it expires.
+//   - If more than 16,000 infos are replaced while the disk hangs, the node revalidates every info once. If S3 fails
+//     meanwhile, stale-if-error may serve a replaced info.
+//   - A large disk tracks reads less precisely. If a node has more than 64 GiB of disk for each GiB of cache.memory, it
+//     tracks reads in units above 4 KiB. A smaller cache.memory counts as 1 GiB here. When a client reads one record,
+//     evictions and hand-overs then assume that its neighbours were read too.
+//   - With segments of 1 GiB, a node tracks verified blocks for only 32 to 64 segments. Other hits are verified and
+//     copied, without sendfile.
+//   - An extra disk that hangs can still block sendfile. The node first checks that the bytes are in the page cache,
+//     but the kernel can drop a page before the call. Such a disk holds up to 32 threads.
+//   - Over plain HTTP, a change to a segment file can reach a response's last MiB and the socket's buffers. A segment
+//     that was evicted during the response is not checked again.
+//   - The file's change time misses writes through a memory mapping, the block device or another machine. It also
+//     misses a write that takes more than 2 s, or 20 ms if the node appends simultaneously.
+//   - Losing the synced end of the database's log looks like a power cut. Damage within the log is detected, and gives
+//     the node a new disk id.
+//   - The hand-over of a restart displaces objects on full disks. To make room, the receiving node evicts segments that
+//     are little used. A segment qualifies if at most a quarter of it was read. It also qualifies if it has long had no
+//     first read of a chunk: for twice as many requests as the disk has chunks.
+//
+// A collision of the 128-bit key hashes corrupts nothing, because each record is compared with the whole key.
+//
+// # What to know about Pebble
+//
+// Its default logger exits the process. Its package vfs simulates crashes and errors in tests.
+//
+// # Sizes and rates
+//
+// A segment has 64 MiB with up to 1 TiB of disks, 256 MiB with 4 TiB, and 1 GiB from 16 TiB. Resizing the cache does
+// not resize existing segments. An info takes about 400 bytes in its segment. A full disk copies about 0.2 bytes for
+// each fetched byte. The index is synced once a second while the node writes, and up to five times for each eviction.
+//
+// Objects above 256 KiB are stored by parallel writers. There is one for every two processors and for every 8 GiB of
+// disk, and there are at most 16. An extra disk that is full of other data stops growing for a minute.
+//
+// These ceilings for 32 cores are calculated from CPU times on two cores, and were not measured: 16 GB/s for storing
+// large objects, and 17 GB/s for choosing what to evict with 1 TiB. A full disk that keeps a fifth of the bytes reaches
+// about 3 GB/s, because one thread copies them.
+//
+// A node evicts no recently read objects to take over a draining node's cache, because that node may be back soon. For
+// ten minutes after its own start, it evicts none at all for that purpose.
 package store

@@ -1,5 +1,5 @@
 # Publishes a tag: the image and the chart in the repository's own registry, and a release with the packages.
-# actionlint accepts this file, but it has not run on GitHub yet. docs/dev/releasing.md has the steps before the tag.
+# actionlint accepts this file, but it has not run on GitHub yet. docs/dev/testing.md has the steps before the tag.
 name: Release
 
 on:

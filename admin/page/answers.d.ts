@@ -12,6 +12,7 @@ interface Followed {
   /** in UTC */
   since: string;
   reason?: string;
+  sample_only?: boolean;
 }
 
 /** What a reserve keeps on one node. */
@@ -60,6 +61,7 @@ interface Savings {
   synthetic?: boolean;
   total: SavingsRow;
   rows: SavingsRow[];
+  csv: string;
 }
 
 interface SavingsRow {
@@ -94,6 +96,7 @@ interface TailLine extends Record<`${"duration" | "auth" | "lookup" | "place" | 
   method: string;
   bucket: string;
   key: string;
+  list?: boolean;
   path?: string;
   range?: string;
   remote: string;
@@ -205,6 +208,8 @@ interface PastPurge {
   count: number;
   soft: boolean;
   hidden: boolean;
+  left_out?: string[];
+  warnings?: string[];
 }
 
 /** Runs a task of the page, and shows its failure. */

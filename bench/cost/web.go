@@ -24,8 +24,8 @@ const (
 	minSaved = 0.8
 	// maxOld is the share of reads that may get a replaced version, while its notification is on its way.
 	maxOld = 0.001
-	// defaultLifetime is the default of cache.freshness.default.
-	defaultLifetime = time.Hour
+	// advisedTTL is the TTL that a node advises for a bucket without one.
+	advisedTTL = time.Hour
 )
 
 func measureWeb(ctx context.Context, o options) (err error) {
@@ -136,7 +136,7 @@ func reportWeb(d day, r *result, received tally) error {
 	printHead()
 	r.print(1)
 	fmt.Printf("\n%d reads got a version that S3 had just replaced.\n", received.old)
-	for _, lifetime := range []time.Duration{d.lifetime, defaultLifetime} {
+	for _, lifetime := range []time.Duration{d.lifetime, advisedTTL} {
 		n := d.idealRequests(lifetime)
 		fmt.Printf("Calculated for an ideal cache with a lifetime of %s: %d requests, %.1f %% saved in one region.\n",
 			lifetime, n, 100-100*float64(n)/float64(received.reads))

@@ -54,6 +54,7 @@ func openBuckets(endpoint string) string {
 	return fmt.Sprintf(`
   - name: %[1]s
     s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true}
+    auth: {enabled: false}
     cache: {freshness: {default: 1h}}
 `, bucket, endpoint)
 }

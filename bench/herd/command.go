@@ -127,6 +127,8 @@ func run(ctx context.Context, o options) (err error) {
 	return nodes.Use(ctx, nodes.Options{
 		Program: o.binary, Nodes: o.nodes, OriginURL: origin.URL, Bucket: bucket,
 		MemoryMiB: o.memoryMiB, DiskMiB: o.diskMiB, Logs: o.logs,
+		// With a TTL alone, the owner would also revalidate the partly cached object once a second.
+		NoTTL: true, Cache: "freshness: {default: 1h, immutable: true}",
 	}, func(all []*nodes.Process) error { return measure(ctx, o, objects, origin, all) })
 }
 

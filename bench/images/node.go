@@ -20,8 +20,9 @@ const bucketsYAML = `
   - name: photos
     path_prefix: /photos
     s3: &s3 {bucket: bench, region: us-east-1, endpoint: %q, anonymous: true, path_style: true}
+    auth: {enabled: false}
     images: {enabled: true, allow: any, max_variants: 100000, new_variants: {per_second: 100000, burst: 100000}}
-  - {name: plain, path_prefix: /plain, s3: *s3}
+  - {name: plain, path_prefix: /plain, s3: *s3, auth: {enabled: false}}
 `
 
 // hits is a node whose origin has the photo, and copies of its variants as plain objects.

@@ -114,6 +114,7 @@ func (r row) measure(ctx context.Context, o options) (measured result, err error
     s3:
       {bucket: %[2]s, endpoint: %[3]q, anonymous: true, routing: %[1]s,
        replicas: [{name: near, bucket: %[2]s, endpoint: %[4]q, anonymous: true}]}
+    auth: {enabled: false}
 `
 	settings := nodes.Options{Program: o.binary, Nodes: 1, MemoryMiB: 256, DiskMiB: 1024}
 	for _, routing := range []string{"priority", "latency"} {

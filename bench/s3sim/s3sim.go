@@ -93,6 +93,7 @@ func (s *Server) Buckets(cache string) string {
     path_prefix: /%[1]s
     anonymous_lists: true
     s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true}
+    auth: {enabled: false}
     cache: {%[3]s}
 `, Bucket, s.URL, cache)
 }

@@ -25,7 +25,7 @@ func (s *setup) forOtherBuild() (*setup, error) {
 	return own, err
 }
 
-// startOtherBuild starts a single node of the other build.
+// startOtherBuild works like startRookery, but for the other build.
 func startOtherBuild(ctx context.Context, shared *setup) (*server, error) {
 	own, err := shared.forOtherBuild()
 	if err != nil {

@@ -27,7 +27,11 @@ func setups(t *testing.T) map[string]*setup {
 	}
 	hooked := plain
 	hooked.hooks = benchHooks
-	return map[string]*setup{"plain": &plain, "with hooks": &hooked, "with TLS and access logs": &encrypted}
+	strong := plain
+	strong.noTTL = true
+	return map[string]*setup{
+		"plain": &plain, "with hooks": &hooked, "with TLS and access logs": &encrypted, "without a TTL": &strong,
+	}
 }
 
 func TestRookeryConfig(t *testing.T) {
@@ -43,6 +47,11 @@ func TestRookeryConfig(t *testing.T) {
 		}
 		if c.Log.Access != s.logs {
 			t.Errorf("%s: access log %t", name, c.Log.Access)
+		}
+		for _, b := range c.Buckets {
+			if got := b.Freshness.IsStronglyConsistent(); got != s.noTTL {
+				t.Errorf("%s, bucket %s: got strong consistency %t, want %t", name, b.Name, got, s.noTTL)
+			}
 		}
 	}
 }

@@ -37,15 +37,9 @@
 //   - "hooks": as "4k", while only Rookery rewrites the name and sets a header.
 //   - "session": as "signed", with a session for each client, which has a pod's claims.
 //   - "policy": as "session", but from AssumeRole, with a policy of ten statements of which only the last matches.
-//   - "1m", "1m-one": 32 objects of 1 MiB in the page cache, different ones in each round; or a single one. The bar is
-//     for "nginx, limited", whose sockets hold 128 KiB of unsent bytes at most, as those of a node do. nginx has no
-//     such setting, so it inherits a listener with "TCP_NOTSENT_LOWAT".
-//   - "cold", "cold-signed": objects of 2 KiB, each read once. In "cold-signed", Rookery alone signs its requests to
-//     S3.
-//   - "cold-tls": as "cold-signed", with TLS 1.3 from both servers to the origin.
-//   - "confirmed": as "signed", but without a chosen lifetime, so that the origin confirms each read. Each client has
-//     64 objects of its own, so no two share a confirmation. nginx has no cache, and passes each request on.
-//   - "confirmed-tls": as "confirmed", with TLS to the origin. Rookery signs its requests to it.
+//   - "1m", "1m-one": 32 objects of 1 MiB in the page cache, different ones in each round; or a single one.
+//   - "16m": as "1m", with four objects of 16 MiB.
+//   - "cold-signed": objects of 2 KiB, each read once. Rookery alone signs its requests to S3.
 //   - "cold-far": as "cold-signed", from an origin with TLS that answers after 20 ms, beside the previous release.
 //   - "list": uncached pages of 1,000 names, beside the previous release.
 //   - "upload": PUTs of 8 MiB with a token, four at a time. nginx relays them through a buffer of 256 KiB.
@@ -62,6 +56,20 @@
 //   - "hop", "hop-first", "hop-clear": 32 objects of 1 MiB through a node that does not own them: repeated reads, first
 //     reads, and unencrypted first reads.
 //
+// # Requests that reach the origin
+//
+// These rows compare with nginx and with release 0.10.0. The name "origin" in -only stands for all of them.
+//
+//   - "confirmed": as "signed", but without a TTL, so that the node revalidates each read. The clients divide 2,048
+//     objects among themselves, so no two share a revalidation. nginx has no cache, and passes each request on.
+//   - "head-s3", "404-s3": as "confirmed", with unsigned HEADs, or unsigned GETs of missing objects.
+//   - "cold": objects of 2 KiB, each read once, which Rookery and nginx store.
+//   - "confirmed-distant", "head-s3-distant", "404-s3-distant", "cold-distant": the same with 256 clients, and an
+//     origin that responds after 30 ms.
+//   - "confirmed-tls", "cold-tls": with TLS 1.3 from all servers to the origin. Rookery signs its requests to it.
+//   - "confirmed-hop", "cold-hop": through one of three nodes, so that two of three reads pass another node. One nginx
+//     relays in clear from another. -profiles covers only the node to which the clients connect.
+//
 // # Other operations
 //
 // These rows run only if -only names them, or "wide" for all. docs/dev/benchmarks.md has their figures.
@@ -70,7 +78,6 @@
 //   - "jwt", "jwt-large": eight objects of 4 KiB or 1 MiB. Each client has a token with HS256 and a pod's claims.
 //   - "jwt-many": as "jwt", with 20,000 tokens in turn, which is more than a node caches.
 //   - "list-hit-10", "list-hit-1000": cached pages of eight folders.
-//   - "head-s3", "404-s3": requests that the origin confirms. Each client has 64 names of its own.
 //   - "list-10", "list-1000": uncached pages. Each client has a folder of its own.
 //   - "put-1k", "put-256k": PUTs with a token. Each client has eight names of its own.
 //   - "delete-1", "delete-1000": DeleteObjects with a token and new names, four at a time.

@@ -13,14 +13,17 @@ import (
 const fullObjects = 60_000
 
 func fullDisk() []row {
-	return []row{{name: "full", title: "64 KiB, a full disk", bar: 0.43, contenders: eachByZipf, misses: true}}
+	return []row{{
+		name: "full", title: "64 KiB, a full disk", bar: 0.43, releaseBar: 1.3, contenders: eachByZipf, misses: true,
+	}}
 }
 
 // compareFull compares caches that evict all the time.
 func compareFull(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	small := *shared
 	small.memoryMiB, small.diskMiB = 128, 768
-	return compareServers(ctx, o, &small, chosen(o.only, fullDisk()), startRookery, startNginx)
+	return compareServers(ctx, o, &small, chosen(o.only, fullDisk()),
+		startRookery, startNginx, starterOf(gainBaseline))
 }
 
 // eachByZipf returns contenders that read objects by Zipf's law with the exponent 1. A pass fills their disks first.

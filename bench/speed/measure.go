@@ -21,6 +21,8 @@ type result struct {
 	Fault   string   `json:",omitempty"` // why the columns cannot be compared
 	Warning string   `json:",omitempty"`
 	Cost    *cost    `json:",omitempty"` // in place of Bar and Columns
+	// ReleaseBar is the bar for the ratio of the first column to the third, which is a release.
+	ReleaseBar float64 `json:",omitempty"`
 	// AnswerBytes is the length of each body, in rows that are printed as CPU seconds per GiB.
 	AnswerBytes int64 `json:",omitempty"`
 }
@@ -46,12 +48,13 @@ func (r *result) ratio(column, to int) float64 {
 	return rounds.Median(ratios)
 }
 
-// met reports whether the row is valid and reaches its bar. The bar of columns is for the ratio of the first two.
+// met reports whether the row is valid and reaches its bars. Bar is for the ratio of the first two columns.
 func (r *result) met() bool {
 	if r.Cost != nil {
 		return r.Cost.met()
 	}
-	return r.Fault == "" && (r.Bar == 0 || len(r.Columns) < 2 || r.ratio(0, 1) >= r.Bar)
+	reaches := func(bar float64, to int) bool { return bar == 0 || len(r.Columns) <= to || r.ratio(0, to) >= bar }
+	return r.Fault == "" && reaches(r.Bar, 1) && reaches(r.ReleaseBar, 2)
 }
 
 const (
@@ -89,9 +92,10 @@ func (r *result) noteMisses() {
 	}
 }
 
-// checkAskedOnce sets Fault unless the origin had one request for each answer. It leaves 1 % for hedges.
+// checkAskedOnce sets Fault unless the origin had one request for each answer, in each column that a bar can refer
+// to. The request may be a HEAD or a GET. checkAskedOnce leaves 1 % for hedges.
 func (r *result) checkAskedOnce() {
-	for _, c := range r.Columns {
+	for _, c := range r.Columns[:min(3, len(r.Columns))] {
 		if c.Misses < 0.99 || c.Misses > 1.01 {
 			r.Fault = fmt.Sprintf("invalid: %s asked the origin %.2f times for each answer", c.Name, c.Misses)
 		}
@@ -125,12 +129,12 @@ func (r *row) measure(ctx context.Context, servers []*server, o *options) (*resu
 	if err != nil {
 		return nil, err
 	}
-	found := &result{Row: r.name, Title: r.title, Bar: r.bar}
+	found := &result{Row: r.name, Title: r.title, Bar: r.bar, ReleaseBar: r.releaseBar}
 	if o.against != "" {
-		found.Bar = againstBar
+		found.Bar, found.ReleaseBar = againstBar, 0
 	}
 	if o.profiles != "" { // a node is slower meanwhile
-		found.Bar = 0
+		found.Bar, found.ReleaseBar = 0, 0
 	}
 	for i, c := range all {
 		found.Columns = append(found.Columns, c.column(rounds.Column(rates, i)))

@@ -6,13 +6,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-
-	"golang.org/x/sys/unix"
 )
 
 // startNginx starts nginx as a caching proxy, with one worker for each core that it has.
@@ -25,48 +22,13 @@ func startNginx(ctx context.Context, shared *setup) (*server, error) {
 }
 
 // runNginx starts the server as an nginx with this configuration.
-func (s *server) runNginx(ctx context.Context, shared *setup, config string, inherited ...*os.File) error {
+func (s *server) runNginx(ctx context.Context, shared *setup, config string) error {
 	file := filepath.Join(s.dir, "nginx.conf")
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		return err
 	}
 	command := exec.Command("nginx", "-p", s.dir, "-e", filepath.Join(s.dir, "error.log"), "-c", file)
-	if len(inherited) > 0 {
-		command.ExtraFiles, command.Env = inherited, append(os.Environ(), "NGINX=3;")
-	}
 	return s.start(ctx, shared, s.dir, command)
-}
-
-const (
-	// limitedNginx is the column of an nginx whose sockets hold no more unsent bytes than those of a node.
-	limitedNginx = "nginx, limited"
-	unsentBytes  = 128 << 10
-)
-
-// startLimitedNginx starts an nginx with TCP_NOTSENT_LOWAT. nginx has no directive for it, so it inherits a listener
-// that has the option, as in an upgrade of its binary.
-func startLimitedNginx(ctx context.Context, shared *setup) (*server, error) {
-	s, dir, err := shared.newServer("limited-nginx")
-	if err != nil {
-		return nil, err
-	}
-	s.name = limitedNginx
-	var plainTCP net.ListenConfig
-	plainTCP.SetMultipathTCP(false) // its connections would not inherit the option
-	ln, err := plainTCP.Listen(ctx, "tcp", s.address)
-	if err != nil {
-		return nil, err
-	}
-	defer ln.Close()
-	socket, err := ln.(*net.TCPListener).File()
-	if err != nil {
-		return nil, err
-	}
-	defer socket.Close()
-	if err := unix.SetsockoptInt(int(socket.Fd()), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, unsentBytes); err != nil {
-		return nil, err
-	}
-	return s, s.runNginx(ctx, shared, nginxConfig(shared, dir, s.address), socket)
 }
 
 // nginxAccessLog returns the value of access_log for an nginx in dir.
@@ -106,7 +68,7 @@ http {
 	proxy_temp_path %[1]s/proxy;
 	proxy_cache_path %[1]s/cache levels=1:2 keys_zone=bench:64m max_size=%[6]dm inactive=1d
 		use_temp_path=off loader_files=1000000 loader_threshold=1m%[7]s;
-	upstream origin { server %[3]s; keepalive 64; keepalive_timeout 1h; keepalive_requests 1000000000; }
+	upstream origin { server %[3]s; keepalive 512; keepalive_timeout 1h; keepalive_requests 1000000000; }
 	server {
 		listen %[2]s;
 		%[5]s
@@ -130,7 +92,7 @@ func (s *setup) nginxOrigin() (scheme, address string) {
 	if s.tlsOrigin != "" {
 		return "https", s.tlsOrigin
 	}
-	return "http", s.origin.Address
+	return "http", s.originAddress()
 }
 
 // nginxTLS returns the directives of a server for TLS, and what follows the address of listen. Both are "" without TLS.
@@ -182,7 +144,7 @@ http {
 	proxy_buffer_size 256k;
 	proxy_buffers 4 256k;
 	proxy_ssl_protocols TLSv1.3;
-	upstream second { server %[3]s; keepalive 64; keepalive_timeout 1h; keepalive_requests 1000000000; }
+	upstream second { server %[3]s; keepalive 512; keepalive_timeout 1h; keepalive_requests 1000000000; }
 	server {
 		listen %[4]s;
 		%[5]s

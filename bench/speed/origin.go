@@ -23,7 +23,7 @@ const bucket = s3sim.Bucket
 // sizes are the objects' sizes by the first segment of their names.
 var sizes = map[string]int64{
 	"2k": 2 << 10, "4k": 4 << 10, "signed": 4 << 10, "8k": 8 << 10, "110k": 110_000,
-	"64k": 64 << 10, "1m": 1 << 20, "32m": 32 << 20, "64m": 64 << 20, "1g": 1 << 30,
+	"64k": 64 << 10, "1m": 1 << 20, "16m": 16 << 20, "32m": 32 << 20, "64m": 64 << 20, "1g": 1 << 30,
 }
 
 // objectAt returns the object of a path such as /bench/4k/17.
@@ -53,14 +53,20 @@ func startOrigin(address string) (*origin, error) {
 // requests returns the number of requests that the origin has received.
 func (s *origin) requests() int64 { return int64(s.Counts().Requests()) }
 
+// after returns a handler that serves the origin after a delay. It does not delay readyPath, because the clients read
+// that object one after the other when they connect.
+func (s *origin) after(delay time.Duration) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == readyPath || nodes.Pause(r.Context(), delay) == nil {
+			s.ServeHTTP(w, r)
+		}
+	})
+}
+
 // overTLS serves the origin with TLS too, after a delay, and writes the certificate to the file ca in dir. The caller
 // closes the server.
 func (s *origin) overTLS(dir string, delay time.Duration) (_ *httptest.Server, ca string, err error) {
-	encrypted := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if nodes.Pause(r.Context(), delay) == nil {
-			s.ServeHTTP(w, r)
-		}
-	}))
+	encrypted := httptest.NewTLSServer(s.after(delay))
 	ca = filepath.Join(dir, "ca.pem")
 	certificate := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: encrypted.Certificate().Raw})
 	if err := os.WriteFile(ca, certificate, 0o600); err != nil {

@@ -31,11 +31,11 @@ text { font: 12px system-ui, sans-serif; fill: #24292f }
 
 // plot draws the rows with nginx as SVG. The bars are each server's requests per CPU second as a multiple of nginx's.
 func plot(w io.Writer, results []*result) error {
-	isLimited := func(c column) bool { return c.Name == limitedNginx }
+	isLeftOut := func(c column) bool { return c.Name == gainBaseline.Number }
 	results = slices.Clone(results)
 	for i, r := range results {
 		plain := *r
-		plain.Columns = slices.DeleteFunc(slices.Clone(r.Columns), isLimited)
+		plain.Columns = slices.DeleteFunc(slices.Clone(r.Columns), isLeftOut)
 		results[i] = &plain
 	}
 	results = slices.DeleteFunc(results, func(r *result) bool {

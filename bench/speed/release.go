@@ -55,18 +55,20 @@ func compareWithRelease(ctx context.Context, o *options, shared *setup) (_ []*re
 	defer far.Close()
 	own := *shared
 	own.more = fmt.Sprintf(releaseBuckets, bucket, far.URL, ca, accessKey, secretKey, listedBucket, shared.origin.URL)
-	return compareServers(ctx, o, &own, rows, startRookery, startRelease)
+	return compareServers(ctx, o, &own, rows, startRookery, starterOf(releases.Previous))
 }
 
-// startRelease starts a single node of the previous release.
-func startRelease(ctx context.Context, shared *setup) (_ *server, err error) {
-	own := *shared
-	if own.against, err = releases.Previous.Program(ctx); err != nil {
-		return nil, err
+// starterOf returns a function that works like startRookery, but for a release.
+func starterOf(release releases.Release) start {
+	return func(ctx context.Context, shared *setup) (_ *server, err error) {
+		own := *shared
+		if own.against, err = release.Program(ctx); err != nil {
+			return nil, err
+		}
+		s, err := startOtherBuild(ctx, &own)
+		if s != nil {
+			s.name = release.Number
+		}
+		return s, err
 	}
-	s, err := startOtherBuild(ctx, &own)
-	if s != nil {
-		s.name = releases.Previous.Number
-	}
-	return s, err
 }

@@ -80,15 +80,22 @@ func TestPlotIsXMLWithTheRatios(t *testing.T) {
 func TestFaultsFailARow(t *testing.T) {
 	withMisses := sample()[0]
 	withMisses.Fault = "invalid: nginx had misses"
+	withReleaseBar := func(bar float64) *result {
+		r := sample()[0]
+		r.ReleaseBar = bar
+		return r
+	}
 	for name, c := range map[string]struct {
 		r   *result
 		met bool
 	}{
-		"hits":             {sample()[0], true},
-		"misses":           {withMisses, false},
-		"a cost at bar":    {&result{Cost: &cost{Figure: 1.15, Bar: 1.15}}, true},
-		"a cost above":     {&result{Cost: &cost{Figure: 1.16, Bar: 1.15}}, false},
-		"a second request": {&result{Cost: &cost{Figure: 1, Bar: 1.15, Fault: "not 1 request"}}, false},
+		"hits":                  {sample()[0], true},
+		"misses":                {withMisses, false},
+		"below the release bar": {withReleaseBar(1.7), false},
+		"at the release bar":    {withReleaseBar(1.6), true},
+		"a cost at bar":         {&result{Cost: &cost{Figure: 1.15, Bar: 1.15}}, true},
+		"a cost above":          {&result{Cost: &cost{Figure: 1.16, Bar: 1.15}}, false},
+		"a second request":      {&result{Cost: &cost{Figure: 1, Bar: 1.15, Fault: "not 1 request"}}, false},
 	} {
 		if c.r.met() != c.met {
 			t.Errorf("%s: met is %t", name, !c.met)

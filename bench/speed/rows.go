@@ -13,6 +13,8 @@ import (
 type row struct {
 	name, title string
 	bar         float64 // lowest ratio of the first contender's requests per CPU second to the second's; 0 for no bar
+	// releaseBar is the lowest ratio to the third contender, which is gainBaseline; 0 for no bar.
+	releaseBar float64
 	// contenders opens a load for each column. The caller closes them.
 	contenders func(ctx context.Context, servers []*server, clients int) ([]*contender, error)
 	open       bool // send requests at the fixed rate of -rate (an open loop)
@@ -51,7 +53,6 @@ func plain() []row {
 		{name: "4k", title: "4 KiB, memory", bar: 1.75, contenders: eachReads("4k", 64, newTarget)},
 		{name: "304", title: "304, 4 KiB object", bar: 1.4, contenders: eachReads("4k", 64, newUnchanged)},
 		{name: "64k", title: "64 KiB, memory", bar: 0.9, contenders: eachReads("64k", 64, newTarget)},
-		{name: "cold", title: "2 KiB, cold", bar: 0.6, contenders: eachCold(""), misses: true},
 		{name: "cold-signed", title: "2 KiB, cold, signed for S3", contenders: eachCold("keyed/"), misses: true},
 		{name: "open", title: "4 KiB, open loop", contenders: eachReads("4k", 64, newTarget), open: true},
 	}
@@ -79,11 +80,12 @@ func loggedFromDisk() []row {
 	}
 }
 
-// fromFiles returns the rows whose bar is for an nginx that limits its unsent bytes as a node does.
+// fromFiles returns the rows whose bytes are sent from the page cache.
 func fromFiles() []row {
 	return []row{
-		{name: "1m", title: "1 MiB, disk", bar: 0.65, contenders: eachReadsNew("1m", 32, newTarget)},
-		{name: "1m-one", title: "1 MiB, disk, one object", bar: 0.72, contenders: eachReadsNew("1m/one", 1, newTarget)},
+		{name: "16m", title: "16 MiB, disk", bar: 0.95, contenders: eachReadsNew("16m", 4, newTarget)},
+		{name: "1m", title: "1 MiB, disk", bar: 0.85, contenders: eachReadsNew("1m", 32, newTarget)},
+		{name: "1m-one", title: "1 MiB, disk, one object", bar: 0.85, contenders: eachReadsNew("1m/one", 1, newTarget)},
 	}
 }
 

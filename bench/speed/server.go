@@ -3,6 +3,7 @@
 package speed
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,10 +41,16 @@ type setup struct {
 	// memoryMiB and diskMiB replace the usual cache.memory of a node and size of a disk cache, unless they are 0.
 	memoryMiB, diskMiB int
 	workers            int // of nginx; 0 is 1
-	// noLifetime leaves out a node's cache.freshness.default, so that the origin confirms each read of an S3 client.
-	noLifetime bool
-	tlsOrigin  string // the address at which nginx reads from the origin with TLS; "" for none
+	// noTTL makes a node revalidate each read. Otherwise its TTL is an hour.
+	noTTL     bool
+	tlsOrigin string // the address at which nginx reads from the origin with TLS; "" for none
+	// delayedOrigin is the address at which a node and nginx read from the origin with a delay; "" for none.
+	delayedOrigin string
+	nodes         int // the size of the cluster that startRookery starts; 0 for a single node
 }
+
+// originAddress returns the address at which a node and nginx read from the origin without TLS.
+func (s *setup) originAddress() string { return cmp.Or(s.delayedOrigin, s.origin.Address) }
 
 // inDirectory returns a copy of the setup with a new directory below its own.
 func (s *setup) inDirectory(name string) (*setup, error) {

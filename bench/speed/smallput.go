@@ -21,6 +21,7 @@ const (
 const readyBucket = `
   - name: %[1]s
     s3: {bucket: %[1]s, region: us-east-1, endpoint: "http://%[2]s", anonymous: true, path_style: true}
+    auth: {enabled: false}
 `
 
 // compareSmallPuts compares small uploads through three nodes with those of the previous release.

@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+
+	"rookery/internal/testkit/releases"
 )
 
 // isChosen reports whether -only has a row, or is empty.
@@ -25,7 +27,7 @@ func chosen(only string, rows []row) []row {
 
 // checkRows returns an error if -only has an unknown name.
 func checkRows(only string) error {
-	names := []string{diskRow, evictionRow, fillRow, victimRow, smallPutRow, wideRows}
+	names := []string{diskRow, evictionRow, fillRow, victimRow, smallPutRow, wideRows, originRows}
 	for _, r := range uncachedRows() {
 		names = append(names, r.name)
 	}
@@ -38,8 +40,10 @@ func checkRows(only string) error {
 	rows := slices.Concat(beyondMemory(), farBeyondMemory(), fullDisk(), new(smallHop).rows(), plain(), hooked(),
 		sessionRows(), mirrorRows(nil), encrypted(), new(cluster).rows(), (&cluster{clear: true}).rows(),
 		fromFiles(), overHTTP2(), writerRows(), releaseRows(), lightRows(), largeIndexRows(), loggedRows(),
-		loggedFromDisk(), confirmedRows(), confirmedOverTLS(), coldOverTLS(), wideHits(), widePassed(), warmRows(),
-		purgeRows())
+		loggedFromDisk(), wideHits(), widePassed(), warmRows(), purgeRows())
+	for _, g := range originGroups() {
+		rows = append(rows, g.rows...)
+	}
 	for _, r := range rows {
 		names = append(names, r.name)
 	}
@@ -64,7 +68,7 @@ func compare(ctx context.Context, o *options, shared *setup) ([]*result, error) 
 		fmt.Fprint(os.Stderr, "The first table follows in 5 to 20 minutes.\n\n")
 	}
 	plainResults, err := runStages(ctx, &quiet, shared, comparePlain, compareHooks, compareSessions, compareLight,
-		compareConfirmed, compareConfirmedOverTLS, compareColdOverTLS, compareLogged, compareLoggedFromDisk,
+		compareOriginRows, compareLogged, compareLoggedFromDisk,
 		compareWithRelease, compareWriters, compareSmallPuts, compareFromFiles, compareMirror)
 	var leading []*result
 	if err == nil {
@@ -106,7 +110,8 @@ func comparePlain(ctx context.Context, o *options, shared *setup) ([]*result, er
 func compareLogged(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	own := *shared
 	own.logs = true
-	return compareServers(ctx, o, &own, chosen(o.only, loggedRows()), startRookery, startNginx, startRelease)
+	return compareServers(ctx, o, &own, chosen(o.only, loggedRows()), startRookery, startNginx,
+		starterOf(releases.Previous))
 }
 
 func compareLoggedFromDisk(ctx context.Context, o *options, shared *setup) ([]*result, error) {
@@ -117,7 +122,7 @@ func compareLoggedFromDisk(ctx context.Context, o *options, shared *setup) ([]*r
 
 func compareFromFiles(ctx context.Context, o *options, shared *setup) ([]*result, error) {
 	return compareServers(ctx, o, shared, chosen(o.only, fromFiles()),
-		startRookery, startLimitedNginx, startNginx, startVarnish, startTrafficServer)
+		startRookery, startNginx, starterOf(gainBaseline), startVarnish, startTrafficServer)
 }
 
 // compareWork compares data that does not fit into a node's memory, and signed requests. Varnish and Traffic

@@ -37,7 +37,11 @@ func printResult(w io.Writer, r *result) {
 	}
 	cells = append(cells, ratio, bar, r.outcome())
 	for i := 2; i < len(r.Columns); i++ {
-		cells = append(cells, fmt.Sprintf("%.2f", r.ratio(0, i)))
+		cell := fmt.Sprintf("%.2f", r.ratio(0, i))
+		if i == 2 && r.ReleaseBar > 0 {
+			cell += fmt.Sprintf(" (bar %.2f)", r.ReleaseBar)
+		}
+		cells = append(cells, cell)
 	}
 	tableOf(w, len(r.Columns)).Row(cells...)
 }
@@ -101,7 +105,7 @@ func (r *result) outcome() string {
 	switch {
 	case !r.met():
 		return cmp.Or(r.Fault, "missed") + r.Warning
-	case r.Bar > 0:
+	case r.Bar > 0 || r.ReleaseBar > 0:
 		return "met" + r.Warning
 	}
 	return r.Warning

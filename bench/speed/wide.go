@@ -16,8 +16,7 @@ import (
 	"rookery/internal/lib/pattern"
 )
 
-// wideRows is the name in -only for all rows of this file and of jobs.go. They have no bars, and run only if -only
-// names them.
+// wideRows is the name in -only for all rows of this file and of jobs.go. They run only if -only names them.
 const wideRows = "wide"
 
 // wideHits returns the rows that a node and nginx serve from their caches.
@@ -34,18 +33,18 @@ func wideHits() []row {
 	}
 }
 
-// widePassed returns the rows that a node without a chosen lifetime and nginx pass on to the origin.
+// widePassed returns the rows that a node without a TTL and nginx pass on to the origin.
 func widePassed() []row {
-	head := func(path string) *target { return newHead(path, nil) }
 	return []row{
-		{name: "head-s3", title: "HEAD, confirmed", contenders: eachFromSDK("4k", head), asksOnce: true},
-		{name: "404-s3", title: "404, confirmed", contenders: eachFromSDK("none", newMissing), asksOnce: true},
 		{name: "list-10", title: "a list of 10", contenders: eachLists(10), asksOnce: true},
-		{name: "list-1000", title: "a list of 1,000", contenders: eachLists(1000), asksOnce: true},
+		{name: "list-1000", title: "a list of 1,000", releaseBar: 3, contenders: eachLists(1000), asksOnce: true},
 		{name: "put-1k", title: "PUT of 1 KiB", contenders: eachPuts(1 << 10), asksOnce: true},
 		{name: "put-256k", title: "PUT of 256 KiB", contenders: eachPuts(256 << 10), asksOnce: true},
 		{name: "delete-1", title: "DeleteObjects of 1", contenders: eachDeletes(1), asksOnce: true},
-		{name: "delete-1000", title: "DeleteObjects of 1,000", contenders: eachDeletes(1000), asksOnce: true},
+		{
+			name: "delete-1000", title: "DeleteObjects of 1,000", releaseBar: 1.4,
+			contenders: eachDeletes(1000), asksOnce: true,
+		},
 	}
 }
 
@@ -55,10 +54,12 @@ const idleBuckets = 100
 const wideBuckets = `  - name: %[4]s
     anonymous_lists: true
     s3: {bucket: %[4]s, region: us-east-1, endpoint: "http://%[2]s", anonymous: true, path_style: true}
+    auth: {enabled: false}
   - name: cached
     anonymous_lists: true
     cache: {lists: 5m}
     s3: {bucket: cached, region: us-east-1, endpoint: "http://%[2]s", anonymous: true, path_style: true}
+    auth: {enabled: false}
   - name: deleted
     writes: true
     s3: {bucket: deleted, region: us-east-1, endpoint: "http://%[2]s", anonymous: true, path_style: true}
@@ -81,13 +82,13 @@ func compareWide(ctx context.Context, o *options, shared *setup) ([]*result, err
 	if o.only == "" {
 		return nil, nil
 	}
-	group := func(rows []row, noLifetime bool, starts ...start) stage {
+	group := func(rows []row, noTTL bool, starts ...start) stage {
 		if !isChosen(o.only, wideRows) {
 			rows = chosen(o.only, rows)
 		}
 		return func(ctx context.Context, o *options, own *setup) ([]*result, error) {
 			at := own.origin.Address
-			own.noLifetime = noLifetime
+			own.noTTL = noTTL
 			own.more = fmt.Sprintf(wideBuckets+writtenBucket, bucket, at, secretKey, listedBucket) +
 				fmt.Sprintf(tokenBucket, bucket, at, secretKey, "4k") +
 				fmt.Sprintf(tokenBucket, bucket, at, secretKey, "1m")
@@ -97,8 +98,10 @@ func compareWide(ctx context.Context, o *options, shared *setup) ([]*result, err
 			return compareServers(ctx, o, own, rows, starts...)
 		}
 	}
+	release := starterOf(gainBaseline)
 	return runStages(ctx, o, shared,
-		group(wideHits(), false, startRookery, startNginx), group(widePassed(), true, startRookery, startPassingNginx),
+		group(wideHits(), false, startRookery, startNginx, release),
+		group(widePassed(), true, startRookery, startPassingNginx, release),
 		group(warmRows(), false, startRookery, startNginx), group(purgeRows(), false, startRookery))
 }
 
@@ -109,17 +112,6 @@ func newHead(path string, _ *rand.Rand) *target {
 
 func newMissing(path string) *target {
 	return &target{request: requestFor(path, ""), status: "404", object: pattern.Object{Key: path}, isDocument: true}
-}
-
-// eachFromSDK returns contenders whose clients have names of their own, and the header field that marks an S3 client.
-func eachFromSDK(
-	kind string, request func(path string) *target,
-) func(context.Context, []*server, int) ([]*contender, error) {
-	return eachRepeats(ownObjects, func(n int) *target {
-		t := request(fmt.Sprintf("/%s/%s/own-%d", bucket, kind, n))
-		t.request = append(bytes.TrimSuffix(t.request, []byte("\r\n")), "amz-sdk-invocation-id: 1\r\n\r\n"...)
-		return t
-	})
 }
 
 func eachPuts(size int64) func(context.Context, []*server, int) ([]*contender, error) {

@@ -103,7 +103,8 @@ func run(ctx context.Context, o options) (err error) {
 	defer func() { err = errors.Join(err, server.Close()) }()
 	const bucket = `
   - name: %[1]s
-    s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true, hedge: {enabled: %[3]t}}`
+    s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true, hedge: {enabled: %[3]t}}
+    auth: {enabled: false}`
 	buckets := fmt.Sprintf(bucket, "plain", server.URL, false) + fmt.Sprintf(bucket, "hedged", server.URL, true)
 	settings := nodes.Options{Program: o.binary, Nodes: 3, Buckets: buckets + "\n", MemoryMiB: 256, DiskMiB: 2048}
 	return nodes.Use(ctx, settings, func(all []*nodes.Process) error {

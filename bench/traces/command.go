@@ -94,7 +94,7 @@ func measure(ctx context.Context, o options, t *Trace) (r *result, err error) {
 	defer func() { err = errors.Join(err, s3.Close()) }()
 	r = &result{
 		name: t.name, reads: t.reads(), usedBytes: t.usedBytes(), abandons: t.Abandons(),
-		confirmations: t.abandonedWholeGets(),
+		confirmations: t.abandonedWholeGets(), rangedObjects: t.objectsReadInRanges(),
 	}
 	if r.straight, err = replay(ctx, t, s3, []string{s3.URL}); err != nil {
 		return nil, fmt.Errorf("straight: %w", err)

@@ -14,8 +14,9 @@
 //
 //   - cold: no more requests; 1.15 times the time; 1.1 times the bytes, plus 128 KiB for each GET of an existing
 //     object.
-//   - warm: no more HEADs; no GET of an existing object, except one that confirms the version for each abandoned GET
-//     without a range.
+//   - warm: no more HEADs, except one a second for each object that is read in ranges without If-Match, which keeps
+//     them from mixing versions; no GET of an existing object, except one that checks the version for each abandoned
+//     GET without a range.
 //   - lakehouse: 90 % fewer requests for DuckDB and Lance, 75 % fewer for Delta. Lists and 404s count.
 //   - a trace that abandons responses: its only bar for bytes is in a further replay with "cache.finish_abandoned: 0":
 //     twice the bytes, plus 4 MiB for each GET of an existing object. Warm HEADs have no bar.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"rookery/bench/harness"
 )
@@ -33,6 +34,7 @@ type result struct {
 	reads, usedBytes     int64
 	abandons             bool
 	confirmations        int // GETs that a warm node must send: see Trace.abandonedWholeGets
+	rangedObjects        int // see Trace.objectsReadInRanges
 	straight, cold, warm pass
 	lakehouse            pass // only if the trace has a bar for it
 	unfinished           pass // cold, with cache.finish_abandoned: 0; only if the trace abandons responses
@@ -71,11 +73,16 @@ func (r *result) coldBytes() float64 {
 	return float64(r.cold.Bytes)
 }
 
+// warmHeadsBar returns the straight replay's HEADs, and one a second for each object that a range may revalidate.
+func (r *result) warmHeadsBar() int {
+	return r.straight.Heads + r.rangedObjects*(1+int(r.warm.took/time.Second))
+}
+
 func (r *result) warmHeadsCell() string {
 	if r.abandons {
 		return strconv.Itoa(r.warm.Heads)
 	}
-	return fmt.Sprintf("%d (%d)", r.warm.Heads, r.straight.Heads)
+	return fmt.Sprintf("%d (%d)", r.warm.Heads, r.warmHeadsBar())
 }
 
 func (r *result) slower() float64 { return r.cold.took.Seconds() / r.straight.took.Seconds() }
@@ -90,7 +97,7 @@ func (r *result) missed() (names []string) {
 		{"time", r.slower() <= timeBar},
 		{"bytes", r.coldBytes() <= r.allowedBytes()},
 		{"warm GETs", r.warm.Gets <= r.confirmations},
-		{"warm HEADs", r.abandons || r.warm.Heads <= r.straight.Heads},
+		{"warm HEADs", r.abandons || r.warm.Heads <= r.warmHeadsBar()},
 		{"lakehouse", r.lakehouse.Requests() <= r.allowedLakehouseRequests()},
 	} {
 		if !bar.met {

@@ -48,6 +48,17 @@ func (t *Trace) abandonedWholeGets() (n int) {
 	return n
 }
 
+// objectsReadInRanges returns how many objects get a range that names no version.
+func (t *Trace) objectsReadInRanges() int {
+	keys := map[string]bool{}
+	for _, r := range t.requests {
+		if r.byteRange != "" && !r.ifMatch {
+			keys[r.key] = true
+		}
+	}
+	return len(keys)
+}
+
 // request is a request of a trace, with the answer that it must get.
 type request struct {
 	start, end time.Duration // since the trace began

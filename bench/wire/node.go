@@ -86,12 +86,12 @@ func (s site) buckets() string {
     s3: {bucket: %[1]s, endpoint: %[2]q, anonymous: true, %[3]s}
     cache: {freshness: {default: 24h}, %[4]s}
 `, s3sim.Bucket, s.s3.url(host), trust, tiers)
-	if s.kind == upload {
-		text += fmt.Sprintf(`    writes: true
+	if s.kind != upload {
+		return text + "    auth: {enabled: false}\n"
+	}
+	return text + fmt.Sprintf(`    writes: true
     auth: {enabled: true, jwt: {algorithm: HS256, secret: %q, require_expiry: false, write_claims: [{path: "/**"}]}}
 `, secret)
-	}
-	return text
 }
 
 func (s site) caFile() string { return filepath.Join(s.dir, "ca.pem") }

@@ -36,7 +36,7 @@ func readRules(t *testing.T) (text string) {
 
 // The rules and dashboards use existing metrics. With another name, an alert would never fire.
 func TestAlertsNameMetricsThatExist(t *testing.T) {
-	documented := names(readFile(t, "docs/metrics.md"))
+	documented := names(readFile(t, "docs/reference/metrics.md"))
 	text := readRules(t)
 	dashboards, err := filepath.Glob("../../deploy/grafana/*.json")
 	if err != nil || len(dashboards) == 0 {
@@ -54,12 +54,13 @@ func TestAlertsNameMetricsThatExist(t *testing.T) {
 
 var heading = regexp.MustCompile(`(?m)^#+ (.*)$`)
 
-// anchors returns the anchors of a page's headings, as GitHub makes them.
-func anchors(page string) map[string]bool {
-	all := map[string]bool{}
-	for _, found := range heading.FindAllStringSubmatch(page, -1) {
+// sections returns the text below each heading of a page, by the heading's anchor as GitHub makes it.
+func sections(page string) map[string]string {
+	all := map[string]string{}
+	texts := heading.Split(page, -1)[1:]
+	for i, found := range heading.FindAllStringSubmatch(page, -1) {
 		anchor := regexp.MustCompile(`[^a-z0-9 _-]`).ReplaceAllString(strings.ToLower(found[1]), "")
-		all[strings.ReplaceAll(anchor, " ", "-")] = true
+		all[strings.ReplaceAll(anchor, " ", "-")] = texts[i]
 	}
 	return all
 }
@@ -74,11 +75,11 @@ func TestAlertsLeadToTheDocumentation(t *testing.T) {
 	}
 	for _, alert := range alerts {
 		name, _, _ := strings.Cut(alert, "\n")
-		runbook := regexp.MustCompile(`runbook: (docs/[a-z]+\.md)#([a-z0-9-]+)}`).FindStringSubmatch(alert)
+		runbook := regexp.MustCompile(`runbook: (docs/[a-z/]+\.md)#([a-z0-9-]+)}`).FindStringSubmatch(alert)
 		if runbook == nil || !strings.Contains(alert, "{summary: ") || !strings.Contains(alert, "{severity: ") {
 			t.Errorf("%s has no summary, severity or runbook", name)
-		} else if !anchors(readFile(t, runbook[1]))[runbook[2]] {
-			t.Errorf("%s: %s has no heading #%s", name, runbook[1], runbook[2])
+		} else if !strings.Contains(sections(readFile(t, runbook[1]))[runbook[2]], "`"+name+"`") {
+			t.Errorf("%s: %s has no section #%s that names this alert", name, runbook[1], runbook[2])
 		}
 	}
 }

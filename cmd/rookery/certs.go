@@ -18,7 +18,7 @@ import (
 type certsCmd struct {
 	Names  []string `arg:"" optional:"" name:"node" help:"The names of the nodes, as in node.name."`
 	Dir    string   `required:"" help:"The directory for the CA and the certificates." placeholder:"DIR"`
-	Also   []string `help:"More DNS names and addresses for each certificate, for example those of a listener." placeholder:"NAME"`
+	Also   []string `help:"More DNS names and addresses for each certificate, for example those of the client port." placeholder:"NAME"`
 	Client []string `help:"Issue a certificate for this client, from a CA of its own. May be repeated." placeholder:"NAME"`
 	OU     []string `name:"ou" help:"An organisational unit of the clients, for the claim ou. May be repeated." placeholder:"UNIT"`
 	Revoke []string `help:"Revoke all certificates of this client, or the one with this serial number. May be repeated." placeholder:"NAME"`

@@ -101,8 +101,8 @@ func TestNodesStartWithTheirCertificates(t *testing.T) {
 node: {name: %s, data_dir: %q}
 admin: {token: t, tls: {cert: %[3]q, key: %[4]q, client_ca: %[5]q}}
 cluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, expect: 2, peer_tls: {cert: %[3]q, key: %[4]q, ca: %[5]q}}
-cache: {memory: 64MiB, disk: 512MiB}
-buckets: [{name: b, s3: {bucket: b, anonymous: true, endpoint: "http://127.0.0.1:1"}}]
+cache: {memory: 64MiB, disk: 512MiB, ttl: 1h}
+buckets: [{name: b, s3: {bucket: b, anonymous: true, endpoint: "http://127.0.0.1:1"}, auth: {enabled: false}}]
 `, name, t.TempDir(), filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key"), filepath.Join(dir, "ca.crt"))
 		cfg := inproc.Config(t, text)
 		cfg.Server.Address = "127.0.0.1"

@@ -30,13 +30,13 @@ func (c *checkCmd) Validate() error {
 // Help returns the last part of the --help text.
 func (checkCmd) Help() string {
 	return "Prints each error to stderr on a line of its own, as file:line:column: message.\n" +
-		"A note there names the buckets without a chosen lifetime, in which S3 confirms each read of an S3 client.\n" +
-		"With --connect it names the key to change if a bucket cannot be read. " +
+		"A note there names the buckets that state no freshness, in which each read is revalidated.\n" +
+		"With --connect it names the setting to change if a bucket cannot be read. " +
 		"It also reads one byte of a listed object, " +
 		"and warns if it finds none, cannot read it or would not cache it. " +
-		"For the profile followed, it subscribes to the store's events, " +
+		"For the profile followed, it subscribes to the origin's events, " +
 		"or compares the bucket's notifications with the queue. " +
-		"With --write it names each right that uploads and deletions lack at S3. " +
+		"With --write it names each permission that uploads and deletions lack at S3. " +
 		"Run it as the node's user, with the node's environment.\n\n" +
 		"Example:\n\n\trookery check --config deploy/single.yaml\n" +
 		"\trookery check --config deploy/single.yaml --connect\n" +
@@ -59,8 +59,8 @@ func (c *checkCmd) Run(ctx context.Context, p *process) error {
 	if err := checkFFmpeg(ctx, cfg, p.stderr); err != nil {
 		return err
 	}
-	if names := confirmedBuckets(cfg); names != "" { // after the results, which would push it off the screen
-		defer terminal.Fprintf(p.stderr, "note: S3 confirms each read of an S3 client in %s; %s\n", names, lifetimeHint)
+	if names := unstatedBuckets(cfg); names != "" { // after the results, which would push it off the screen
+		defer terminal.Fprintf(p.stderr, "note: each read is revalidated at S3 in %s; %s\n", names, ttlHint)
 	}
 	if c.Connect {
 		return c.checkConnections(ctx, cfg, p)

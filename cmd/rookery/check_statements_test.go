@@ -27,8 +27,10 @@ buckets:
   - name: assets
     s3: {bucket: assets, region: eu-1}
     # auth: {enabled: false}
+    # cache: {profile: strict}
   - name: payroll
-    s3: {bucket: payroll, region: eu-1}
+    s3: {bucket: payroll, region: eu-1, replicas: [{name: far, bucket: copy, region: eu-2}]}
+    # cache: {freshness: {stale_if_error: 1h}}
     ip_filter: {allowlist: [192.0.2.0/24]}
     auth:
       enabled: true
@@ -37,6 +39,7 @@ buckets:
   - name: docs
     s3: {bucket: docs, region: eu-1}
     auth: {enabled: true}
+    # cache: {ttl: 1h}
     authorization:
       type: openfga
       openfga_url: http://127.0.0.1:1
@@ -53,7 +56,10 @@ buckets:
 func TestCheckNamesAllMissingLinesInOneRun(t *testing.T) {
 	const sharedSecret = "sessions: {keys: [{id: k1, secret: the-secret-of-the-client-with-32-bytes}]}\n"
 	r := rookery(t, nil, "check", "--config", writeConfig(t, unstated+sharedSecret))
-	wanted := []string{"a client has the secret of sessions.keys"}
+	wanted := []string{
+		"a client has the secret of sessions.keys", "buckets[0].auth: say who may read",
+		"buckets[0]: state the bucket's freshness", "buckets[2]: state the bucket's freshness",
+	}
 	for _, comment := range regexp.MustCompile(`# (.*)`).FindAllStringSubmatch(unstated, -1) {
 		wanted = append(wanted, comment[1])
 	}

@@ -20,6 +20,7 @@ buckets:
   - name: a
     s3:
       {bucket: there, endpoint: %[2]q, anonymous: true, replicas: [{name: far, bucket: %[3]s, endpoint: %[2]q, anonymous: true}]}
+    auth: {enabled: false}
 `
 
 func TestCheckConnects(t *testing.T) {
@@ -60,7 +61,8 @@ func TestCheckConnects(t *testing.T) {
 func TestCheckSaysOKOnlyForAnObjectThatWouldBeCached(t *testing.T) {
 	s3 := s3test.Start(t)
 	s3.Put(pattern.Object{Bucket: "old", Key: "k", Size: 1}, s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=0, no-store"}}})
-	const file = "node: {name: n, data_dir: %q}\nbuckets: [{name: a, s3: {bucket: old, endpoint: %q, anonymous: true%s}%s}]"
+	const file = "node: {name: n, data_dir: %q}\ncache: {ttl: 1h}\n" +
+		"buckets: [{name: a, s3: {bucket: old, endpoint: %q, anonymous: true%s}, auth: {enabled: false}%s}]"
 	for _, c := range []struct{ s3, more, remark string }{
 		{"", "", "bucket a: warning: an object can be read, but would not be cached"},
 		{"", ", cache: {freshness: {ignore_origin: true}}", ""},
@@ -104,7 +106,9 @@ func TestServeNamesTheDataDirectory(t *testing.T) {
 func TestCheckMissesTheWorkerWithLibvips(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	for engine, isMissed := range map[string]bool{"go": false, "vips": true} {
-		file := writeConfig(t, "buckets: [{name: a, s3: {bucket: a, anonymous: true}, images: {enabled: true, allow: any, engine: "+engine+"}}]")
+		file := writeConfig(t, "cache: {ttl: 1h}\n"+
+			"buckets: [{name: a, s3: {bucket: a, anonymous: true}, auth: {enabled: false}, "+
+			"images: {enabled: true, allow: any, engine: "+engine+"}}]")
 		r := rookery(t, nil, "check", "--config", file)
 		if strings.Contains(r.stderr, "bucket a: engine vips needs rookery-vips") != isMissed || (r.code != 0) != isMissed {
 			t.Errorf("engine %s: %+v", engine, r)
@@ -131,7 +135,8 @@ func TestCheckMissesFFmpeg(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		file := writeConfig(t, "buckets: [{name: a, s3: {bucket: a, anonymous: true}, video: "+c.video+"}]")
+		file := writeConfig(t,
+			"cache: {ttl: 1h}\nbuckets: [{name: a, s3: {bucket: a, anonymous: true}, auth: {enabled: false}, video: "+c.video+"}]")
 		r := rookery(t, nil, "check", "--config", file)
 		if !strings.Contains(r.stderr, c.want) || strings.Contains(r.stderr, "ffmpeg") != (c.want != "") || (r.code != 0) != c.fails {
 			t.Errorf("%+v: %+v", c, r)

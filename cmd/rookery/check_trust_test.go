@@ -43,14 +43,14 @@ func TestCheckSaysWhetherTheStoreIsTrusted(t *testing.T) {
 		code     int
 		says     string
 	}{
-		{"MinIO", safe, "", exitDone, "warning: the store is a MinIO that checks rights first, but it is not trusted"},
-		{"MinIO", safe, "false", exitDone, "ok: the store is not trusted"},
-		{"MinIO", unsafe, "", exitDone, "warning: the store answers 304 before it checks rights. It is not trusted"},
-		{"MinIO", unsafe, "true", exitFailed, "failed: the store answers 304 before it checks rights"},
+		{"MinIO", safe, "", exitDone, "warning: the origin is a MinIO that checks permissions first, but it is not trusted"},
+		{"MinIO", safe, "false", exitDone, "ok: the origin is not trusted"},
+		{"MinIO", unsafe, "", exitDone, "warning: the origin answers 304 before it checks permissions. It is not trusted"},
+		{"MinIO", unsafe, "true", exitFailed, "failed: the origin answers 304 before it checks permissions"},
 		{"MinIO", public, "", exitDone, "warning: the check cannot tell"},
 		{"Ceph", public, "true", exitDone, "warning: the check cannot tell"},
-		{"Ceph", safe, "", exitDone, "warning: the store is not trusted"},
-		{"Ceph", safe, "true", exitDone, "ok: the store is trusted, because auth.s3.trust_304 is true"},
+		{"Ceph", safe, "", exitDone, "warning: the origin is not trusted"},
+		{"Ceph", safe, "true", exitDone, "ok: the origin is trusted, because auth.s3.trust_304 is true"},
 	} {
 		s3, addressing := httptest.NewServer(storeWithObject(c.server, c.unsigned)), "path"
 		if c.setting != "" {

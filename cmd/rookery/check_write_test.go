@@ -82,6 +82,7 @@ func (s *policedS3) add() (id string) {
 
 const writable = `
 node: {name: rook-0, data_dir: %[1]q}
+cache: {ttl: 1h}
 buckets:
   - {name: read, s3: {bucket: there, endpoint: %[2]q, access_key: a, secret_key: b}, auth: {enabled: false}}
   - name: a

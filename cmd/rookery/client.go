@@ -37,11 +37,11 @@ const (
 // nodeFlags are the flags of commands that send requests to a node.
 type nodeFlags struct {
 	Config     string  `help:"The file of a node on this machine, for its address and token. If not given, /etc/rookery/rookery.yaml if it can be read." placeholder:"FILE"`
-	Admin      baseURL `help:"URL of a node's admin listener; that in the node's file or http://127.0.0.1:9080 if not given. Also $$ROOKERY_ADMIN." placeholder:"URL"`
-	CA         string  `name:"ca" help:"PEM file of the CAs to trust for the admin listener's certificate, instead of the system's. Also $$ROOKERY_ADMIN_CA." placeholder:"FILE"`
+	Admin      baseURL `help:"The URL of a node's admin port. The default is the address in the node's file, or http://127.0.0.1:9080. Also $$ROOKERY_ADMIN." placeholder:"URL"`
+	CA         string  `name:"ca" help:"PEM file of the CAs to trust for the admin port's certificate, instead of the system's. Also $$ROOKERY_ADMIN_CA." placeholder:"FILE"`
 	Token      string  `help:"The node's admin token. Also $$ROOKERY_TOKEN, which other users of the machine cannot see." xor:"token" placeholder:"TOKEN"`
 	TokenFile  string  `help:"A file with the admin token alone. Also $$ROOKERY_TOKEN_FILE." xor:"token" placeholder:"FILE"`
-	ClientCert string  `help:"PEM file of a client certificate, if the listener requires one (admin.tls.client_ca). Needs --client-key." placeholder:"FILE"`
+	ClientCert string  `help:"PEM file of a client certificate, if the admin port requires one (admin.tls.client_ca). Needs --client-key." placeholder:"FILE"`
 	ClientKey  string  `help:"PEM file of the client certificate's key." placeholder:"FILE"`
 	JSON       bool    `name:"json" help:"Print JSON instead of tables."`
 
@@ -80,7 +80,7 @@ type baseURL string
 func (b *baseURL) UnmarshalText(text []byte) error {
 	u, err := url.Parse(string(text))
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.User != nil {
-		return fmt.Errorf("the admin listener must be a URL like http://127.0.0.1:9080, not %q", text)
+		return fmt.Errorf("the admin address must be a URL like http://127.0.0.1:9080, not %q", text)
 	}
 	*b = baseURL(strings.TrimRight(string(text), "/"))
 	return nil
@@ -206,8 +206,8 @@ func (c *client) send(ctx context.Context, method, path string, body io.Reader) 
 	}
 	res, err := c.http.Do(req)
 	if err != nil {
-		return nil, c.withFileErrors(fmt.Errorf("%w from the admin listener at %s (is the node running, "+
-			"and is --admin or ROOKERY_ADMIN right?): %w", errNoAnswer, c.base, cause(err)))
+		return nil, c.withFileErrors(fmt.Errorf("%w from the admin port at %s (is the node running, "+
+			"and is --admin or ROOKERY_ADMIN correct?): %w", errNoAnswer, c.base, cause(err)))
 	}
 	return res, nil
 }
@@ -253,7 +253,7 @@ func (c *client) answerError(path string, res *http.Response, body []byte) error
 
 // notAdminError returns the error for an answer that is not from an admin listener.
 func (c *client) notAdminError(path string, res *http.Response) error {
-	return fmt.Errorf("%s%s does not answer like a rookery admin listener (status %d, %q); "+
+	return fmt.Errorf("%s%s does not answer like a rookery admin API (status %d, %q); "+
 		"use the admin port, not the port for clients",
 		c.base, path, res.StatusCode, res.Header.Get("Content-Type"))
 }

@@ -28,7 +28,8 @@ func TestCommandsFindTheNodeInItsFile(t *testing.T) {
 	other, _ := tokenEcho(t, "other", httptest.NewServer)
 	secure, securePort := tokenEcho(t, "secure", httptest.NewTLSServer)
 	file := func(name, admin string) string {
-		return logFile(t, dir, name, "node: {name: n}\nadmin: {"+admin+"}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]")
+		return logFile(t, dir, name, "node: {name: n}\nadmin: {"+admin+"}\n"+
+			"buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, cache: {ttl: 1h}}]")
 	}
 	packaged := file("rookery.yaml", `address: 0.0.0.0, token: "${ADMIN_TOKEN}", port: `+port)
 	logFile(t, dir, "environment", "#ADMIN_TOKEN=old\r\nADMIN_TOKEN=\"filed\"\r\n")
@@ -36,7 +37,8 @@ func TestCommandsFindTheNodeInItsFile(t *testing.T) {
 	withTLS := file("tls.yaml", fmt.Sprintf("port: %s, token_file: %q, tls: {cert: %q, key: k}",
 		securePort, logFile(t, dir, "token", "secret\n"), cert))
 	broken := logFile(t, dir, "broken.yaml", "{")
-	faulty := logFile(t, dir, "faulty.yaml", "admin: {token: kept, port: "+port+"}\nbuckets: [{")
+	faulty := logFile(t, dir, "faulty.yaml", "admin: {token: kept, port: "+port+"}\n"+
+		"buckets: [{")
 	for _, c := range []struct{ packaged, flags, variable, want string }{
 		{packaged, "", "", "own got [Bearer filed]"},
 		{"", "--config " + packaged, "", "own got [Bearer filed]"},

@@ -2,25 +2,20 @@ package main
 
 import (
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"rookery/admin"
+	"rookery/internal/testkit"
 )
 
 func TestUnreachable(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := "http://" + listener.Addr().String()
-	listener.Close() // now the port is free
+	address := "http://" + testkit.RefusingAddress(t)
 	for _, command := range []string{"status", "ring public:a", "purge --all", "drain", "forget a", "council new", "council new --yes"} {
 		r := rookery(t, nil, append(strings.Fields(command), "--admin", address)...)
-		if r.code != exitFailed || r.stdout != "" || !strings.Contains(r.stderr, "no answer from the admin listener at "+address) ||
+		if r.code != exitFailed || r.stdout != "" || !strings.Contains(r.stderr, "no answer from the admin port at "+address) ||
 			!strings.Contains(r.stderr, "connection refused") {
 			t.Errorf("%s: %+v", command, r)
 		}
@@ -117,7 +112,7 @@ func TestAnswersOfOtherServers(t *testing.T) {
 			srv := httptest.NewServer(c.answer)
 			t.Cleanup(srv.Close)
 			r := rookery(t, map[string]string{"ROOKERY_ADMIN": srv.URL, "ROOKERY_TOKEN": token}, "ring", "public:a")
-			if r.code != exitFailed || !strings.Contains(r.stderr, "does not answer like a rookery admin listener") {
+			if r.code != exitFailed || !strings.Contains(r.stderr, "does not answer like a rookery admin API") {
 				t.Errorf("%+v", r)
 			}
 		})

@@ -81,7 +81,7 @@ node: {name: %s, data_dir: %q}
 server: {address: %[3]s, port: %[4]d, drain: %[5]s}
 admin: {address: %[3]s, port: %[6]d, token: %[7]s, tokens: [{name: ci, token: of-ci, actions: [purge], buckets: [products]}]}
 cluster: {bind: "%[3]s:%[8]d", peer_bind: "%[3]s:%[9]d", join: ["%[10]s"], gossip_key: "%[11]s", expect: 3, lease: 5s}
-cache: {memory: 64MiB, disk: %[13]s}
+cache: {memory: 64MiB, disk: %[13]s, ttl: 1h}
 buckets:
   - {name: b, s3: {bucket: b, region: eu-1, endpoint: "%[12]s", access_key: AK, secret_key: SK}, auth: {enabled: false}}
 %[14]s`, n.name, n.data, n.host, n.public, cmp.Or(n.drain, "0s"), n.admin, token, n.gossip, n.peers, strings.Join(join, `", "`),

@@ -23,7 +23,7 @@ ready    yes
 config   generation 1, not reloaded since the start
 ring     scheme
 council  none
-lease    none: hits are confirmed with S3
+lease    none: hits are revalidated at S3
 
 MEMBER  STATE    ZONE   PEER ADDRESS   VERSION  HEALTH
 rook-0  ready    eu-1a  10.0.0.1:7947  v1       ok
@@ -34,13 +34,13 @@ hot    10    20      1000 B of 256.0 MiB, 3 objects
 disk   15    5       1.5 GiB of 50.0 GiB, 24 segments
 peer   0     0       -
 
-origin     5 requests, 5.0 MiB received
-confirmed  0 of its clients' hits needed a request to S3
-collapsed  7 readers waited for another's request
-bypassed   1 answers were not for the cache
-flights    0, holding 0 B
-evicted    0 records, 0 B reclaimed, 0 B kept by copying
-corrupt    0 records
+origin       5 requests, 5.0 MiB received
+revalidated  0 of its clients' hits needed a request to S3
+collapsed    7 readers waited for another's request
+bypassed     1 responses were not cacheable
+flights      0, holding 0 B
+evicted      0 records, 0 B reclaimed, 0 B kept by copying
+corrupt      0 records
 `, "\n"))
 }
 
@@ -188,6 +188,7 @@ buckets:
   - name: products
     auth: {enabled: false}
     s3: {bucket: acme, region: eu-central-1, access_key: AK, secret_key: "${SK}"}
+    cache: {ttl: 1h}
 `
 
 func writeConfig(t *testing.T, text string) string {
@@ -199,12 +200,9 @@ func writeConfig(t *testing.T, text string) string {
 	return path
 }
 
-// chosenHour spares a file the note on confirmed reads.
-const chosenHour = "cache: {freshness: {default: 1h}}\n"
-
 func TestCheck(t *testing.T) {
 	env := map[string]string{"ADMIN_TOKEN": "t0ken-of-admin", "SK": "very-s3cret"}
-	r := rookery(t, env, "check", "--config", writeConfig(t, goodConfig+chosenHour))
+	r := rookery(t, env, "check", "--config", writeConfig(t, goodConfig))
 	if r.code != exitDone || r.stderr != "" || !strings.Contains(r.stdout, "acme") {
 		t.Fatalf("%+v", r)
 	}
@@ -227,10 +225,10 @@ func TestCheckReportsEveryError(t *testing.T) {
 
 // check warns about a key without an effect, and succeeds.
 func TestCheckWarns(t *testing.T) {
-	path := writeConfig(t, goodConfig+"server: {threads: 4}\n"+chosenHour)
+	path := writeConfig(t, goodConfig+"server: {threads: 4}\n")
 	r := rookery(t, map[string]string{"ADMIN_TOKEN": "t", "SK": "s"}, "check", "--config", path)
 	if r.code != exitDone || !strings.Contains(r.stdout, "acme") || strings.Count(r.stderr, "\n") != 1 ||
-		!strings.HasPrefix(r.stderr, path+":8:10: warning: ") {
+		!strings.HasPrefix(r.stderr, path+":9:10: warning: ") {
 		t.Errorf("%+v", r)
 	}
 }

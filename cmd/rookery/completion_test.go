@@ -48,7 +48,7 @@ func TestFishCompletions(t *testing.T) {
 	script := rookery(t, nil, "completion", "fish").stdout
 	for line, want := range map[string]string{
 		"rookery pu":           "purge\tPurge objects on every node, and wait until no node serves them any more.",
-		"rookery purge --pre":  "--prefix\tPurge every object whose name begins with this text.",
+		"rookery purge --pre":  "--prefix\tPurge every object whose key begins with this text.",
 		"rookery completion b": "bash",
 	} {
 		out, err := exec.Command("fish", "--no-config", "-c", script+"\ncomplete -C '"+line+"'").CombinedOutput()

@@ -14,10 +14,10 @@ import (
 // tables.
 var metricName = regexp.MustCompile("[\"`](rookery_[a-z0-9_]+)")
 
-// docs/metrics.md lists exactly the metrics that are in the code.
+// docs/reference/metrics.md lists exactly the metrics that are in the code.
 func TestMetricsPageListsEveryMetric(t *testing.T) {
 	root := filepath.Join("..", "..")
-	text, err := os.ReadFile(filepath.Join(root, "docs", "metrics.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "reference", "metrics.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,12 +41,12 @@ func TestMetricsPageListsEveryMetric(t *testing.T) {
 	}
 	for name := range made {
 		if !documented[name] {
-			t.Errorf("%s is not in docs/metrics.md: add a row to a table", name)
+			t.Errorf("%s is not in docs/reference/metrics.md: add a row to a table", name)
 		}
 	}
 	for name := range documented {
 		if !made[name] {
-			t.Errorf("docs/metrics.md lists %s, which is not in the code: remove or rename it there", name)
+			t.Errorf("docs/reference/metrics.md lists %s, which is not in the code: remove or rename it there", name)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func TestFunctionsNamedInArchitectureExist(t *testing.T) {
 			t.Error(err)
 			continue
 		}
-		if !regexp.MustCompile(`(?m)^func \(\w+ \*?` + row[1] + `\) ` + row[2] + `\(`).Match(source) {
+		if !regexp.MustCompile(`(?m)^func \((\w+ )?\*?` + row[1] + `\) ` + row[2] + `\(`).Match(source) {
 			t.Errorf("%s has no method %s of %s", row[3], row[2], row[1])
 		}
 	}

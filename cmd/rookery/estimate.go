@@ -17,13 +17,13 @@ import (
 )
 
 type estimateCmd struct {
-	Logs []string `arg:"" help:"Files, folders, s3://BUCKET/PREFIX, or - for standard input. Files may be packed with gzip."`
+	Logs []string `arg:"" help:"Files, directories, s3://BUCKET/PREFIX, or - for standard input. Files may be packed with gzip."`
 
 	JSON bool   `help:"Print JSON."`
 	HTML string `help:"Also write a page with charts." placeholder:"FILE"`
 	estimateSettings
 
-	Endpoint  string `help:"For logs in S3: the URL of a store other than AWS." placeholder:"URL"`
+	Endpoint  string `help:"For logs in S3: the URL of an S3 other than AWS." placeholder:"URL"`
 	Region    string `help:"For logs in S3: the bucket's region."`
 	Anonymous bool   `help:"For logs in S3: do not sign requests. Otherwise the credentials are found as by the AWS CLI."`
 }

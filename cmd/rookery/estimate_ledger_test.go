@@ -51,7 +51,7 @@ server: {address: 127.0.0.1}
 admin: {token: %s}
 cluster: {gossip_key: BwcHBwcHBwcHBwcHBwcHBw==, expect: %d, spread: %s}
 %s
-buckets: [{name: shop, anonymous_lists: true, s3: {bucket: at-s3, endpoint: "%s", anonymous: true, parallel: 1}}]
+buckets: [{name: shop, anonymous_lists: true, auth: {enabled: false}, s3: {bucket: at-s3, endpoint: "%s", anonymous: true, parallel: 1}}]
 `, i, zone, t.TempDir(), token, len(zones), spread, moreConfig, r.s3.URL)
 		cfg := inproc.Config(t, text)
 		testkit.Must(t, os.WriteFile(r.config, []byte(text), 0o600))
@@ -157,17 +157,20 @@ func estimated(t *testing.T, args ...string) (report estimate.Report) {
 // request anew, so several zones need more requests until the bytes between them agree.
 func TestEstimateAgreesWithTheLedger(t *testing.T) {
 	testkit.Slow(t)
+	const hour = "ttl: 1h, freshness: {negative: 1h, on_head: never}"
 	for _, c := range []struct {
-		name, preset      string
-		zones             []string
-		diskMiB           int64
-		objects, requests int
+		name, preset, cache string
+		zones               []string
+		diskMiB             int64
+		objects, requests   int
 	}{
-		{"one node", "same_region", []string{"a"}, 160, 900, 4500},
-		{"three zones", "internet", []string{"a", "b", "c"}, 64, 1000, 12000},
+		{"one node", "same_region", hour, []string{"a"}, 160, 900, 4500},
+		// This disk holds all objects. On a full one, the evictions of this case vary from run to run.
+		{"no TTL", "internet", "ttl: 0s", []string{"a"}, 1024, 900, 4500},
+		{"three zones", "internet", hour, []string{"a", "b", "c"}, 64, 1000, 12000},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			more := "cache: {memory: 64MiB, freshness: {negative: 1h, on_head: never}}\nprices: {preset: " + c.preset + "}"
+			more := "cache: {memory: 64MiB, " + c.cache + "}\nprices: {preset: " + c.preset + "}"
 			r := startRealCluster(t, c.zones, "cluster", c.diskMiB<<20, more)
 			r.load(1, c.objects, c.requests)
 			ledger, n := r.ledger(), fmt.Sprint(len(c.zones))
@@ -178,7 +181,7 @@ func TestEstimateAgreesWithTheLedger(t *testing.T) {
 			got, hits := report.Scenarios[0].Total, 1-float64(ledger.Requests.Origin)/float64(ledger.Requests.Objects())
 			t.Logf("ledger: hits %.4f, %+v, %d bytes between zones, %+v\nestimate: %+v",
 				hits, ledger.S3, ledger.ZoneBytes, ledger.Cost, got)
-			if got.S3Bytes <= report.Scenarios[1].Total.S3Bytes {
+			if c.cache == hour && got.S3Bytes <= report.Scenarios[1].Total.S3Bytes {
 				t.Error("nothing was evicted")
 			}
 			if got.Reads != ledger.Requests.Objects() || math.Abs(got.HitRatio-hits) > 0.02 {

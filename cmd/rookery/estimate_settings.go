@@ -26,18 +26,18 @@ type estimateSettings struct {
 	Zones  []int      `help:"Numbers of zones." default:"1,3"`
 	Spread []string   `help:"Settings of cluster.spread, for several zones." enum:"cluster,zone,auto" default:"cluster,zone,auto"`
 	Memory *byteSize  `help:"Each node's cache.memory." placeholder:"SIZE"`
-	TTL    *lifetime  `help:"How long all objects are fresh, such as 10m or 7d. With 0s, S3 confirms each read, as it does for S3 clients without a chosen lifetime." placeholder:"DURATION"`
+	TTL    *ttlFlag   `help:"The TTL of all objects, such as 10m or 7d. Without it or one in --config, each read is revalidated." placeholder:"DURATION"`
 
 	NodeGbit     float64 `help:"How many Gbit/s a node can send." default:"10" placeholder:"N"`
 	NodeRequests float64 `help:"How many requests a node can answer in a second." default:"20000" placeholder:"N"`
 
 	Prices    *string            `help:"Where nodes and readers are, seen from S3: ${enum}." enum:"same_region,other_region,internet,aws_to_internet" placeholder:"PRESET"`
-	Price     map[string]float64 `help:"A key of prices in the configuration, such as gateway_per_gb=0.045. May be repeated." mapsep:"," placeholder:"KEY=PRICE"`
+	Price     map[string]float64 `help:"A setting of the section prices, such as gateway_per_gb=0.045. May be repeated." mapsep:"," placeholder:"KEY=PRICE"`
 	NodePrice *float64           `help:"The price of a node for an hour." placeholder:"PRICE"`
 	DiskPrice float64            `help:"The price of a GB of disk for a month." placeholder:"PRICE"`
 
 	BehindCDN   bool `help:"Leave out the requests that CloudFront has answered from its own cache."`
-	PrefixDepth *int `help:"How many directories belong to a prefix." placeholder:"N"`
+	PrefixDepth *int `help:"How many levels of a key form its prefix." placeholder:"N"`
 	Top         int  `help:"How many prefixes to list." default:"10"`
 }
 
@@ -61,16 +61,16 @@ func (b *byteSize) UnmarshalText(text []byte) error {
 	return err
 }
 
-// lifetime is a flag such as 7d.
-type lifetime time.Duration
+// ttlFlag is a flag such as 7d.
+type ttlFlag time.Duration
 
 // UnmarshalText refuses an invalid duration, as a usage error.
-func (l *lifetime) UnmarshalText(text []byte) error {
+func (l *ttlFlag) UnmarshalText(text []byte) error {
 	d, err := duration.Parse(string(text))
 	if err == nil && d < 0 {
 		err = fmt.Errorf("%q is negative", text)
 	}
-	*l = lifetime(d)
+	*l = ttlFlag(d)
 	return err
 }
 
@@ -156,7 +156,7 @@ func (s *estimateSettings) setPrices(p *config.Prices) error {
 // configuration returns the configuration with the flags' settings.
 func (s *estimateSettings) configuration(p *process) (*config.Config, error) {
 	const defaults = "node: {name: estimate}\nadmin: {token: unused}\n" +
-		"buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"
+		"buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, cache: {profile: strict}}]"
 	cfg, _, err := config.Parse("the default configuration", []byte(defaults), p.getenv)
 	if err != nil {
 		return nil, err
@@ -228,7 +228,7 @@ func (s *estimateSettings) options(p *process) (estimate.Options, error) {
 	}
 	if s.TTL != nil {
 		for _, b := range o.Buckets {
-			b.SetLifetime(time.Duration(*s.TTL))
+			b.SetTTL(time.Duration(*s.TTL))
 		}
 	}
 	return o, nil

@@ -65,12 +65,12 @@ func TestEstimateReadsFoldersStandardInputAndS3(t *testing.T) {
 	s3.Put(pattern.Object{Bucket: "b", Key: "other", Version: "1", Size: 10}, s3test.Meta{})
 	s3.Script("b", "logs/1/1", s3test.Stub{Status: http.StatusServiceUnavailable, Code: "SlowDown"})
 	whole := logFile(t, t.TempDir(), "all", all)
-	want := estimated(t, "--nodes=1", whole)
+	want := estimated(t, "--nodes=1", "--ttl=1h", whole)
 	if total := want.Scenarios[0].Total; total.Reads != 3*files || total.S3Requests != files || len(want.Scenarios[0].Months) != 2 {
 		t.Fatalf("%+v", want.Scenarios[0])
 	}
-	inS3 := []string{"--nodes=1", "--endpoint", s3.URL, "--region=eu-1"}
-	for _, args := range [][]string{{"--nodes=1", folder}, append(inS3, "s3://b/logs/")} {
+	inS3 := []string{"--nodes=1", "--ttl=1h", "--endpoint", s3.URL, "--region=eu-1"}
+	for _, args := range [][]string{{"--nodes=1", "--ttl=1h", folder}, append(inS3, "s3://b/logs/")} {
 		got := estimated(t, args...)
 		if !reflect.DeepEqual(got.Scenarios, want.Scenarios) || got.Input.Files != files || got.Input.Unreadable != 0 {
 			t.Errorf("%v: %+v, %+v", args, got.Input, got.Scenarios[0])
@@ -104,13 +104,13 @@ func TestEstimateSettings(t *testing.T) {
 	file := logFile(t, t.TempDir(), "rookery.yaml", `
 admin: {token: x}
 prices: {get_per_1000: 1000, egress_per_gb: 10, currency: EUR}
-cache: {disk: 3GiB}
-buckets: [{name: shop, s3: {bucket: at-s3}, auth: {enabled: false}, cache: {rules: [{match: "a/*", freshness: {default: 24h}}]}}]`)
-	// The object takes 16 GETs, and one more when it is stale.
+cache: {disk: 3GiB, ttl: 1h}
+buckets: [{name: shop, s3: {bucket: at-s3}, auth: {enabled: false}, cache: {rules: [{match: "a/*", ttl: 24h}]}}]`)
+	// The object takes 16 GETs, and one more request when it is stale, which without a TTL is at each later read.
 	for flags, want := range map[string][2]float64{
-		"":                                     {6 * 0.0000004, 17 * 0.0000004},
-		"--prices internet":                    {0.54 + 6*0.0000004, 0.09 + 17*0.0000004},
-		"--price get_per_1000=1000":            {6, 17},
+		"":                                     {6 * 0.0000004, 21 * 0.0000004},
+		"--prices internet --ttl 1h":           {0.54 + 6*0.0000004, 0.09 + 17*0.0000004},
+		"--price get_per_1000=1000 --ttl 1h":   {6, 17},
 		"--price get_per_1000=1000 --ttl 1d":   {6, 16},
 		"--config FILE":                        {66, 16},
 		"--config FILE --ttl 0s":               {66, 21},
@@ -242,7 +242,7 @@ func TestProgressBar(t *testing.T) {
 	}
 }
 
-func TestEstimateSaysWhichLifetimeItAssumes(t *testing.T) {
+func TestEstimateSaysWhichTTLItAssumes(t *testing.T) {
 	dir := t.TempDir()
 	log := logFile(t, dir, "log", s3Log(0, "a/b/c")+s3Log(2, "a/b/c"))
 	withCache := func(name, cache string) string {
@@ -250,13 +250,13 @@ func TestEstimateSaysWhichLifetimeItAssumes(t *testing.T) {
 			"auth: {enabled: false}, cache: {"+cache+"}}]")
 	}
 	for flags, want := range map[string]string{
-		"":         "a lifetime of 1h in at-s3. S3 clients get a lifetime only if you choose it, as with cache.freshness.default: 1h.",
-		"--ttl 2d": "a lifetime of 48h in at-s3. S3 clients get a lifetime only if you choose it, as with cache.freshness.default: 48h.",
-		"--ttl 0s": "a lifetime of 0s in at-s3, so S3 confirms each read.",
+		"":         "a TTL of 0s in at-s3, so each read is revalidated. To estimate cache.ttl: 1h, add --ttl 1h.",
+		"--ttl 2d": "a TTL of 48h in at-s3.",
+		"--ttl 0s": "a TTL of 0s in at-s3, so each read is revalidated.",
 
-		"--config " + withCache("short", "freshness: {default: 10m}"): "a lifetime of 10m in at-s3. ",
-		"--config " + withCache("tables", "profile: lakehouse"):       "0s in at-s3, unless a rule or the profile gives a name another. ",
-		"--config " + withCache("no-queue", "profile: followed"):      "0s in at-s3, so S3 confirms each read. The profile followed gives",
+		"--config " + withCache("short", "ttl: 10m"):             "a TTL of 10m in at-s3.",
+		"--config " + withCache("tables", "profile: lakehouse"):  "0s in at-s3, unless a rule or the profile gives a key another.",
+		"--config " + withCache("no-queue", "profile: followed"): "add --ttl 1h. The profile followed gives",
 		"--config " + logFile(t, dir, "minio", "admin: {token: x}\nbuckets: [{name: shop, auth: {enabled: false}, "+
 			"s3: {bucket: at-s3, endpoint: 'http://127.0.0.1:1'}, cache: {profile: followed}}]"): "1h in at-s3. The profile followed gives",
 	} {

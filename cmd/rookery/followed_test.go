@@ -291,7 +291,7 @@ func TestRealMinIOIsFollowedWithThePolicyOfInit(t *testing.T) {
 		rookery(t, nil, check...).saysOfEvents(t, name, "ok")
 		node = servingBucket(t, store, "s3://"+name, "--cache-profile", "followed")
 		url := node.printed(`Serving \S+ at (http://[^/]+)`) + "/acme/a"
-		testkit.Until(t, "an S3 client gets a hit", func() bool { return secondRead(t, url) == "200 HIT" })
+		testkit.Until(t, "a read is a hit", func() bool { return secondRead(t, url) == "200 HIT" })
 		put("new")
 		testkit.Until(t, "the direct write shows", func() bool {
 			res, err := http.Get(url)

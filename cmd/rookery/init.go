@@ -21,8 +21,9 @@ type initCmd struct {
 	Nodes        []string `help:"For a cluster: the host name or address of each machine." placeholder:"HOST"`
 	Public       bool     `help:"Let anybody read who reaches a node. Otherwise clients sign with a new key."`
 	Writes       bool     `help:"Accept uploads and deletions from clients with the new key, and allow them in the IAM policy."`
-	Exclusive    bool     `help:"Every change of the buckets goes through Rookery, so objects, lists and 404s stay cached until one ends them. Implies --writes."`
-	TTL          string   `help:"How long objects are served without asking S3, such as 1h. Without it or a profile, S3 confirms each read of an S3 client." placeholder:"DURATION"`
+	Exclusive    bool     `help:"Every change of the buckets goes through Rookery, so objects, listings and 404s stay cached until a write invalidates them. Implies --writes."`
+	AllowErase   bool     `help:"The IAM policy also lets clients erase versions for good, and set and lift legal holds. Implies --writes."`
+	TTL          string   `help:"The longest time for which an object is served without a revalidation, such as 1h. Without it or a profile, each read is revalidated." placeholder:"DURATION"`
 	CacheProfile string   `help:"The cache profile, by who changes the objects: exclusive (as --exclusive), followed, immutable, lakehouse or strict." placeholder:"NAME"`
 	Account      string   `help:"With --cache-profile followed at AWS: the buckets' account, in which a script creates the queue for their events." placeholder:"ID"`
 	Disk         string   `help:"The size of each node's cache on the disk (default: 10GiB)." placeholder:"SIZE"`
@@ -43,7 +44,7 @@ func (initCmd) Help() string {
 		"\trookery init --bucket acme-data --cache-profile followed --account 111122223333\n"
 }
 
-// Validate checks the lifetime and the profile, and turns exclusive into its own flag.
+// Validate checks the TTL and the profile, and turns exclusive into its own flag.
 func (c *initCmd) Validate() error {
 	switch {
 	case c.CacheProfile == "exclusive":
@@ -55,9 +56,9 @@ func (c *initCmd) Validate() error {
 		return fmt.Errorf("--cache-profile: %s contradicts --exclusive, which is a profile too", c.CacheProfile)
 	}
 	if c.Exclusive && c.TTL != "" {
-		return errors.New("--ttl goes without --exclusive, because that profile has its own lifetimes")
+		return errors.New("--ttl goes without --exclusive, because that profile has its own TTLs")
 	}
-	return checkLifetime(c.TTL, c.CacheProfile)
+	return checkFreshnessFlags(c.TTL, c.CacheProfile)
 }
 
 // Run writes the files, and says what to do with them.
@@ -77,10 +78,10 @@ func (c *initCmd) Run(p *process) error {
 	for _, f := range files {
 		terminal.Fprintf(p.stdout, "Wrote %s: %s\n", f.Path(c.Dir), f.About)
 	}
-	if c.Writes || c.Exclusive {
+	if c.settings().Writes {
 		c.warnOfWrites(p)
 	}
-	c.printLifetime(p.stdout)
+	c.printFreshness(p.stdout)
 	file := shellWord(files[0].Path(c.Dir))
 	if len(c.Nodes) > 1 {
 		file = "FILE"
@@ -100,31 +101,41 @@ func (c *initCmd) warnOfWrites(p *process) {
 		fmt.Fprintln(p.stderr, "Warning: anybody can read every object, even one that is uploaded with a private ACL. "+
 			"To honour ACLs, see docs/guide/access.md#public-and-private-objects-in-one-bucket.")
 	}
-	if c.TTL != "" {
-		terminal.Fprintf(p.stderr, "Warning: if a program writes straight to S3, its changes stay unseen for %s. "+
-			"A client that reads the old object and writes it back then overwrites them. "+
-			"If there is such a program, leave out --ttl.\n", c.TTL)
+	const lostUpdates = "Warning: if a program writes directly to S3, its changes stay unseen %s. " +
+		"A client that reads the old object and writes it back then overwrites them. " +
+		"If there is such a program, leave out %s.\n"
+	switch {
+	case c.TTL != "":
+		terminal.Fprintf(p.stderr, lostUpdates, "for "+c.TTL, "--ttl")
+	case c.CacheProfile == "followed":
+		terminal.Fprintf(p.stderr, lostUpdates, "until their event arrives, or for an hour if the origin drops it",
+			"--cache-profile followed")
 	}
 }
 
-// printLifetime says what readers will see, and how to choose a lifetime if the files have none.
-func (c *initCmd) printLifetime(out io.Writer) {
+// printFreshness says what readers will see, and how to set a TTL if the flags state no freshness.
+func (c *initCmd) printFreshness(out io.Writer) {
 	profile := c.CacheProfile
 	if c.Exclusive {
 		profile = "exclusive"
 	}
-	terminal.Fprintf(out, "\n%s\n", lifetimeText(c.TTL, profile))
-	if c.TTL == "" && profile == "" {
-		fmt.Fprintf(out, "To save the requests too, choose a lifetime: uncomment %q in each node's file,\n"+
-			"as --ttl 1h would. At MinIO and AWS, --cache-profile followed saves them and still shows changes.\n"+
-			"docs/guide/freshness.md has the other choices.\n", "freshness: {default: 1h}")
+	terminal.Fprintf(out, "\n%s\n", freshnessText(c.TTL, profile))
+	if c.TTL != "" || profile != "" {
+		return
 	}
+	edit := "uncomment"
+	if c.Public {
+		edit = `replace "profile: strict" with`
+	}
+	fmt.Fprintf(out, "To save the requests too, %s \"ttl: 1h\" in each node's file, as --ttl 1h would.\n"+
+		"Readers may then see a change at S3 an hour late. docs/guide/freshness.md has the other choices.\n", edit)
 }
 
 func (c *initCmd) settings() *setup.Settings {
 	s := &setup.Settings{
 		Region: c.Region, Endpoint: c.Endpoint, Account: c.Account, Hosts: c.Nodes, Public: c.Public,
-		Writes: c.Writes || c.Exclusive, Exclusive: c.Exclusive, Profile: c.CacheProfile, TTL: c.TTL,
+		Writes: c.Writes || c.Exclusive || c.AllowErase, Exclusive: c.Exclusive, Erase: c.AllowErase,
+		Profile: c.CacheProfile, TTL: c.TTL,
 		Disk: cmp.Or(c.Disk, setup.DefaultDisk), Memory: cmp.Or(c.Memory, setup.DefaultMemory), DataDir: c.DataDir,
 	}
 	for _, bucket := range c.Bucket {
@@ -166,11 +177,12 @@ func (c *initCmd) askAll(in *bufio.Scanner, out io.Writer) error {
 
 // askAboutWrites asks two further questions. A script's input may end before them.
 func (c *initCmd) askAboutWrites(in *bufio.Scanner, out io.Writer) {
-	writes, exclusive := yesOrNo(c.Writes || c.Exclusive), yesOrNo(c.Exclusive)
+	writes, exclusive := yesOrNo(c.settings().Writes), yesOrNo(c.Exclusive)
 	if askFor(in, out, "May clients with the key upload and delete?", &writes) && isYes(writes) {
 		askFor(in, out, "Will every upload and deletion go through Rookery?", &exclusive)
 	}
 	c.Writes, c.Exclusive = isYes(writes), isYes(writes) && isYes(exclusive)
+	c.AllowErase = c.AllowErase && c.Writes
 }
 
 // askAboutMemory asks a further question. A script's input may end before it, or have a spare yes or no.
@@ -181,25 +193,25 @@ func (c *initCmd) askAboutMemory(in *bufio.Scanner, out io.Writer) {
 	}
 }
 
-// askAboutWriters asks for the lifetime, until the reply is a lifetime, a profile or empty. A script's input may
+// askAboutWriters asks for the freshness, until the reply is a TTL, a profile or empty. A script's input may
 // end before it, or have a spare yes or no.
 func (c *initCmd) askAboutWriters(in *bufio.Scanner, out io.Writer) {
-	fmt.Fprint(out, `Who changes the objects straight at S3? Reply with a lifetime or a profile:
-  none       anybody; S3 confirms each read of an S3 client, which saves bytes but no requests
-  followed   anybody; the store's events purge changed objects, which needs MinIO, or a queue at AWS
-  1h         anybody, if readers may get the old version for so long; any lifetime, such as 10m or 7d
-  immutable  programs that only add new names, as in an archive
+	fmt.Fprint(out, `Who changes the objects directly at S3? Reply with a TTL or a profile:
+  none       anybody; each read is revalidated, which saves bytes but no requests
+  1h         anybody, if readers may get the old version for so long; any TTL, such as 10m or 7d
+  followed   anybody, if readers may get the old version until its event arrives; needs MinIO, or a queue at AWS
+  immutable  programs that only add new keys, as in an archive
   lakehouse  programs that commit to Delta, Iceberg or Lance tables
-  strict     anybody; S3 confirms each read, also of browsers
+  strict     anybody; like none, but the file says so
 `)
 	proposed := cmp.Or(c.TTL, c.CacheProfile, "none")
-	for reply := proposed; askFor(in, out, "The lifetime or profile", &reply); reply = proposed {
+	for reply := proposed; askFor(in, out, "The TTL or profile", &reply); reply = proposed {
 		switch reply = strings.ToLower(reply); {
 		case reply == "none":
 			c.TTL, c.CacheProfile = "", ""
 		case slices.Contains(sharedProfiles, reply):
 			c.TTL, c.CacheProfile = "", reply
-		case checkLifetime(reply, "") == nil:
+		case checkFreshnessFlags(reply, "") == nil:
 			c.TTL, c.CacheProfile = reply, ""
 		case !isYes(reply) && reply != "no" && reply != "n":
 			continue

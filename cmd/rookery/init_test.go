@@ -115,7 +115,7 @@ func TestInitAcceptsATenantOfCeph(t *testing.T) {
 
 func TestInitKeepsItsBucketClosed(t *testing.T) {
 	const tokens = "jwt: {enabled: true, algorithm: HS256, secret: a-secret-of-at-least-thirty-two-bytes}\n"
-	for flag, wantDetails := range map[string]bool{"--public": false, "--region=eu-central-1": true} {
+	for _, flag := range []string{"--public", "--region=eu-central-1"} {
 		dir := t.TempDir()
 		rookery(t, nil, "init", "--bucket", "b", "--dir", dir, flag)
 		text, textErr := os.ReadFile(filepath.Join(dir, "rookery.yaml"))
@@ -125,15 +125,15 @@ func TestInitKeepsItsBucketClosed(t *testing.T) {
 			t.Errorf("%s: got tokens %t and anonymous versions %t, want neither", flag, b.Auth.JWT.Enabled, b.AnonymousVersions)
 		}
 		for _, action := range []string{"Tagging", "VersionTagging", "Attributes", "VersionAttributes"} {
-			if got := bytes.Contains(policy, []byte(`"s3:GetObject`+action+`"`)); got != wantDetails || !json.Valid(policy) {
-				t.Errorf("%s: got %s, want JSON that allows s3:GetObject%s: %t", flag, policy, action, wantDetails)
+			if !bytes.Contains(policy, []byte(`"s3:GetObject`+action+`"`)) || !json.Valid(policy) {
+				t.Errorf("%s: got %s, want JSON that allows s3:GetObject%s", flag, policy, action)
 			}
 		}
 	}
 }
 
 func TestInitSetsUpWrites(t *testing.T) {
-	rights := strings.Fields("PutObject DeleteObject DeleteObjectVersion AbortMultipartUpload ListMultipartUploadParts " +
+	rights := strings.Fields("PutObject DeleteObject AbortMultipartUpload ListMultipartUploadParts " +
 		"ListBucketMultipartUploads GetObjectAcl PutObjectAcl GetBucketVersioning ListBucketVersions")
 	for _, c := range []struct {
 		flags, profile string
@@ -141,7 +141,8 @@ func TestInitSetsUpWrites(t *testing.T) {
 	}{
 		{"", "", false},
 		{"--writes", "", true},
-		{"--writes --public", "", true},
+		{"--allow-erase", "", true},
+		{"--writes --public", "strict", true},
 		{"--exclusive", "exclusive", true},
 		{"--writes --exclusive", "exclusive", true},
 	} {
@@ -161,6 +162,11 @@ func TestInitSetsUpWrites(t *testing.T) {
 			}
 		}
 		resources := resourcesByAction(t, dir)
+		for _, right := range []string{"s3:DeleteObjectVersion", "s3:PutObjectLegalHold"} {
+			if got, want := resources[right] != "", c.flags == "--allow-erase"; got != want {
+				t.Errorf("%q: got %s in the policy: %t, want %t", c.flags, right, got, want)
+			}
+		}
 		for _, right := range rights {
 			want := "[arn:aws:s3:::a/* arn:aws:s3:::b/*]"
 			if strings.Contains(right, "Bucket") {
@@ -238,7 +244,7 @@ func TestInitTakesTheMemoryFromItsFlagOrItsDialogue(t *testing.T) {
 
 func TestInitWritesTheChoiceOfItsFlagsOrItsDialogue(t *testing.T) {
 	const readOnly, writes, exclusive = "shop\n\n\n\n\n\nn\n\n", "shop\n\n\n\n\n\ny\nn\n\n", "shop\n\n\n\n\n\ny\ny\n\n"
-	choice := regexp.MustCompile(`(?m)^ +(?:profile: |freshness: \{default: )(\w+)`)
+	choice := regexp.MustCompile(`(?m)^ +(?:profile: |ttl: )(\w+)`)
 	for _, c := range []struct {
 		flags, replies, want string
 		isWarned             bool
@@ -247,6 +253,11 @@ func TestInitWritesTheChoiceOfItsFlagsOrItsDialogue(t *testing.T) {
 		{flags: "--bucket shop --writes"},
 		{flags: "--bucket shop --ttl 7d", want: "7d"},
 		{flags: "--bucket shop --ttl 10m --writes", want: "10m", isWarned: true},
+		{flags: "--bucket shop --public", want: "strict"},
+		{flags: "--bucket shop --writes --public", want: "strict"},
+		{flags: "--bucket shop --public --ttl 1h", want: "1h"},
+		{flags: "--bucket shop --public --cache-profile immutable", want: "immutable"},
+		{flags: "--bucket shop --cache-profile followed --account 111122223333 --writes", want: "followed", isWarned: true},
 		{flags: "--bucket shop --exclusive", want: "exclusive"},
 		{flags: "--bucket shop --cache-profile exclusive", want: "exclusive"},
 		{flags: "--bucket shop --cache-profile exclusive --exclusive", want: "exclusive"},
@@ -280,8 +291,8 @@ func TestInitWritesTheChoiceOfItsFlagsOrItsDialogue(t *testing.T) {
 		for _, found := range choice.FindAllSubmatch(testkit.ReadFile(t, filepath.Join(dir, "rookery.yaml")), -1) {
 			got += string(found[1])
 		}
-		isWarned, offersALifetime := strings.Contains(out.String(), "stay unseen"), strings.Contains(out.String(), confirmedText)
-		if got != c.want || isWarned != c.isWarned || offersALifetime != (c.want == "") {
+		isWarned, offersATTL := strings.Contains(out.String(), "stay unseen"), strings.Contains(out.String(), "as --ttl 1h would")
+		if got != c.want || isWarned != c.isWarned || offersATTL != (c.want == "" || strings.HasSuffix(c.flags, "--public")) {
 			t.Errorf("got the choice %q and\n%s\nwant %+v", got, &out, c)
 		}
 	}

@@ -5,90 +5,89 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
 var testName = regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w+`)
 
-// The tests that documents refer to exist.
+// testPattern finds a test's name in a document, or a pattern for -run in which ".*" stands for a part of the name.
+var testPattern = regexp.MustCompile(`\b(?:Test|Fuzz)(?:[A-Z]|\.\*)(?:\w|\.\*)+`)
+
+// Each name or pattern in the maintainers' pages matches the whole name of a test.
 func TestTestsNamedInDocumentsExist(t *testing.T) {
 	root := filepath.Join("..", "..")
-	there := make(map[string]bool)
+	declaration := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Z]\w+)\(`)
+	var tests []string
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, "_test.go") {
 			return err
 		}
 		source, err := os.ReadFile(path)
-		for _, name := range regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Z]\w+)\(`).FindAllStringSubmatch(string(source), -1) {
-			there[name[1]] = true
+		for _, name := range declaration.FindAllStringSubmatch(string(source), -1) {
+			tests = append(tests, name[1])
 		}
 		return err
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for document, least := range map[string]int{
-		"invariants.md": 40, "freshness.md": 60, "purge.md": 25, "yatagarasu.md": 25, "security.md": 20, "heuristics.md": 40,
-	} {
-		text, err := os.ReadFile(filepath.Join(root, "docs", "dev", document))
-		if err != nil {
-			t.Fatal(err)
-		}
-		named := testName.FindAllString(string(text), -1)
-		if len(named) < least {
-			t.Errorf("%s names only %d tests: is this the right document?", document, len(named))
-		}
-		for _, name := range named {
-			if !there[name] {
-				t.Errorf("docs/dev/%s names %s, which does not exist", document, name)
+	for _, page := range []string{"architecture", "formats", "heuristics", "invariants", "purge", "testing"} {
+		for _, pattern := range testPattern.FindAllString(readFile(t, "docs/dev/"+page+".md"), -1) {
+			if !slices.ContainsFunc(tests, regexp.MustCompile("^"+pattern+"$").MatchString) {
+				t.Errorf("docs/dev/%s.md names %s, which matches no test", page, pattern)
 			}
 		}
 	}
 }
 
-// Every row of docs/dev/freshness.md names a test.
-func TestEveryRowOfFreshnessNamesATest(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "dev", "freshness.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	rows := 0
-	for line := range strings.Lines(string(text)) {
-		if !strings.HasPrefix(line, "| ") || strings.HasSuffix(strings.TrimSpace(line), "| test |") {
+// Every rule of docs/dev/invariants.md names a test, a pattern for -run, or a suite.
+func TestEveryInvariantNamesATest(t *testing.T) {
+	rules := 0
+	for line := range strings.Lines(readFile(t, "docs/dev/invariants.md")) {
+		if !strings.HasPrefix(line, "- ") {
 			continue
 		}
-		if rows++; !strings.Contains(line, "`Test") {
-			t.Errorf("no test for %s", line)
+		rules++
+		if !testPattern.MatchString(line) && !strings.Contains(line, "`make test-") {
+			t.Errorf("got no test for this rule, want one: %s", line)
 		}
 	}
-	if rows < 50 {
-		t.Errorf("only %d rows", rows)
+	if rules < 250 {
+		t.Errorf("got %d rules, want at least 250: is this the right pattern?", rules)
 	}
 }
 
-// Every row of docs/dev/heuristics.md names a test, and a planted bug shows that each of them can fail.
+// Every row of docs/dev/heuristics.md has a planted bug, which names the row in a comment. The command .ci/plants
+// checks that the bug's tests exist and catch it.
 func TestEveryRuleThatGuessesHasAPlantedBug(t *testing.T) {
 	plants, err := filepath.Glob(filepath.Join("..", "..", ".ci", "plants.d", "*.plant"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	planted := make(map[string]bool)
+	unmatched := make(map[string]string) // a rule's name, and a plant that names it
 	for _, plant := range plants {
-		for _, name := range testName.FindAllString(readFile(t, ".ci/plants.d/"+filepath.Base(plant)), -1) {
-			planted[name] = true
-		}
-	}
-	for line := range strings.Lines(readFile(t, "docs/dev/heuristics.md")) {
-		named := testName.FindAllString(line, -1)
-		if strings.HasPrefix(line, "| [") && len(named) == 0 {
-			t.Errorf("got no test in this row, want one: %s", line)
-		}
-		for _, name := range named {
-			if !planted[name] {
-				t.Errorf("no file in .ci/plants.d names %s, want one that removes its rule's bound", name)
+		plant = ".ci/plants.d/" + filepath.Base(plant)
+		for line := range strings.Lines(readFile(t, plant)) {
+			if rule, ok := strings.CutPrefix(line, "# heuristic: "); ok {
+				unmatched[strings.TrimSpace(rule)] = plant
 			}
 		}
+	}
+	rows := regexp.MustCompile(`(?m)^\| \[(.+?)\]\(`).FindAllStringSubmatch(readFile(t, "docs/dev/heuristics.md"), -1)
+	if len(rows) < 40 {
+		t.Errorf("got %d rules, want at least 40: is this the right pattern?", len(rows))
+	}
+	for _, row := range rows {
+		rule := row[1]
+		if unmatched[rule] == "" {
+			t.Errorf("got no file in .ci/plants.d with the line %q, want one that removes the rule's bound", "# heuristic: "+rule)
+		}
+		delete(unmatched, rule) // so a second row of this name fails
+	}
+	for rule, plant := range unmatched {
+		t.Errorf("%s names the heuristic %q, want the name of a row in docs/dev/heuristics.md", plant, rule)
 	}
 }
 

@@ -70,8 +70,8 @@ func (f *keyFile) open(name string) (io.ReadCloser, error) {
 		part, err = os.Open(filepath.Join(folder, "..", "data", file))
 	}
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("%s is neither in %s nor in the folder data beside it: "+
-			"download it too, or give warm the place at S3 with --manifest", file, folder)
+		return nil, fmt.Errorf("%s is neither in %s nor in the directory data beside it: "+
+			"download it too, or give warm its location at S3 with --manifest", file, folder)
 	}
 	return part, err
 }

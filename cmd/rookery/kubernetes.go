@@ -16,7 +16,7 @@ type kubernetesCmd struct {
 }
 
 type kubernetesFlags struct {
-	Account string        `help:"The folder with the service account's token and ca.crt." default:"/var/run/secrets/kubernetes.io/serviceaccount" placeholder:"DIR"`
+	Account string        `help:"The directory with the service account's token and ca.crt." default:"/var/run/secrets/kubernetes.io/serviceaccount" placeholder:"DIR"`
 	Timeout time.Duration `help:"How long to wait for each step; ${default} if not given." name:"patience" default:"30s" placeholder:"TIME"`
 }
 

@@ -48,7 +48,7 @@ Variables for the configuration, such as secrets.
 The cached objects.
 .TP
 .I /usr/share/doc/rookery
-The documentation, with every key of the configuration, and examples.
+The documentation, with every setting, and examples.
 `
 )
 

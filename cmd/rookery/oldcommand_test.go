@@ -31,7 +31,7 @@ func TestOldCommandLineServes(t *testing.T) {
 	s.child = begin(t, "-c", writeConfig(t, fmt.Sprintf(oldFile, ports[0], s3.URL, ports[1], t.TempDir())))
 	testkit.Until(t, "the object", func() bool { status, body := s.get(t, "/images/k"); return status == 200 && len(body) == 1000 })
 	for _, want := range []string{
-		"the configuration is one of Yatagarasu", "server.threads: has no effect", "cache: each read is confirmed with S3",
+		"the configuration is one of Yatagarasu", "server.threads: has no effect", "cache: each read is revalidated at S3",
 	} {
 		if got := strings.Count(s.stderr.String(), want); got != 1 {
 			t.Errorf("%d lines with %q, want 1", got, want)

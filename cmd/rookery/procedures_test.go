@@ -56,8 +56,9 @@ func newProcedures(t *testing.T) *procedures {
 			t.Fatal(err)
 		}
 	}
-	p.machines = (&machines{t: t, buckets: `  - {name: products, s3: {bucket: products, endpoint: "S3", anonymous: true}}
-  - {name: waived, s3: {bucket: b, endpoint: "S3", anonymous: true}, cache: {stale_without_lease: true}}
+	p.machines = (&machines{t: t, buckets: `
+  - {name: products, s3: {bucket: products, endpoint: "S3", anonymous: true}, auth: {enabled: false}}
+  - {name: waived, s3: {bucket: b, endpoint: "S3", anonymous: true}, auth: {enabled: false}, cache: {stale_without_lease: true}}
 `}).start()
 	return p
 }

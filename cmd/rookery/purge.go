@@ -20,9 +20,9 @@ import (
 type purgeCmd struct {
 	nodeFlags
 	Bucket *string       `help:"The bucket. Without --key, --keys, --prefix or --tag, all of it is purged." placeholder:"NAME"`
-	Key    []string      `sep:"none" help:"The name of an object. All its versions are purged. Can be repeated." placeholder:"NAME"`
+	Key    []string      `sep:"none" help:"The key of an object. All its versions are purged. Can be repeated." placeholder:"NAME"`
 	Keys   *string       `help:"Purge the objects that this file names, in any format of warm --keys. - is standard input." placeholder:"FILE"`
-	Prefix *string       `help:"Purge every object whose name begins with this text." placeholder:"TEXT"`
+	Prefix *string       `help:"Purge every object whose key begins with this text." placeholder:"TEXT"`
 	Tag    []string      `sep:"none" help:"Purge every object with this tag. Can be repeated." placeholder:"TAG"`
 	All    bool          `help:"Purge all objects in all buckets."`
 	Soft   bool          `help:"Only mark the objects stale: nodes serve them while they revalidate them with S3."`
@@ -35,7 +35,8 @@ func (purgeCmd) Help() string {
 	return "Prints each node that has applied the purge. " +
 		"If not all nodes have after --wait, the command fails, but the purge\n" +
 		"continues. Run the same command with --id to wait for it again.\n" +
-		"Names are taken literally. One that looks like a pattern, a path or a URL gets a warning.\n\n" +
+		"It also fails if another bucket shows the same objects, and the token does not cover that bucket.\n" +
+		"Keys are taken literally. One that looks like a pattern, a path or a URL gets a warning.\n\n" +
 		"Example:\n\n\trookery purge --bucket products --prefix img/2024/\n" +
 		"\trookery purge --bucket products --key a.jpg --key b.jpg --soft\n" +
 		"\trookery purge --bucket products --keys changed.csv\n"
@@ -113,18 +114,31 @@ func (c *purgeCmd) Run(ctx context.Context, p *process) error {
 	if c.Keys != nil {
 		return c.purgeList(ctx, p, node, id)
 	}
-	return c.purge(ctx, p, node, c.body(id), id)
+	leftOut, err := c.purge(ctx, p, node, c.body(id), id)
+	return cmp.Or(err, leftOutError(leftOut))
 }
 
-// purge sends one purge and prints its progress. id is the value of --id that continues the command.
-func (c *purgeCmd) purge(ctx context.Context, p *process, node *client, body map[string]any, id string) error {
+// leftOutError returns the error for the entries that a purge has left out; nil if there are none.
+func leftOutError(entries []string) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	return fmt.Errorf("nodes may still serve the old objects in %s: use a token that also covers these buckets",
+		terminal.Escape(strings.Join(slices.Compact(slices.Sorted(slices.Values(entries))), ", ")))
+}
+
+// purge sends one purge, prints its progress, and returns the entries that it has left out. id is the value of --id
+// that continues the command.
+func (c *purgeCmd) purge(
+	ctx context.Context, p *process, node *client, body map[string]any, id string,
+) (leftOut []string, err error) {
 	out := purgeProgress{w: p.stdout, stderr: p.stderr}
 	if c.JSON {
 		out.w = io.Discard
 	}
 	last, err := c.follow(ctx, node, body, &out)
 	if err != nil {
-		return fmt.Errorf("purge %s: %w", body["id"], err)
+		return nil, fmt.Errorf("purge %s: %w", body["id"], err)
 	}
 	if c.JSON {
 		err = printJSON(p.stdout, last)
@@ -136,7 +150,7 @@ func (c *purgeCmd) purge(ctx context.Context, p *process, node *client, body map
 			"the purge continues: run the command with --id %s to wait again",
 			c.Wait, terminal.Escape(waitingFor(last)), id)
 	}
-	return err
+	return last.LeftOut, err
 }
 
 // follow sends the purge, and then polls its progress until it is complete or c.Wait has passed. It

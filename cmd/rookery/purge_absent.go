@@ -31,7 +31,7 @@ func checkKeys(ctx context.Context, stderr io.Writer, node *client, bucket strin
 
 var (
 	errCannotView = errors.New("the token lacks the action view")
-	errNotListed  = errors.New("the node did not get a list of the bucket")
+	errNotListed  = errors.New("the node did not get a listing of the bucket")
 )
 
 // hasAny reports whether S3 has one of the keys. Its errors fit into one line.

@@ -33,6 +33,7 @@ func (c *purgeCmd) purgeList(ctx context.Context, p *process, node *client, id s
 		warn(p.stderr, list.warning)
 	}
 	sent := 0
+	var leftOut []string
 	for part := range slices.Chunk(keys, purge.MaxScopes) {
 		body := c.body(id)
 		body["keys"] = part
@@ -42,16 +43,17 @@ func (c *purgeCmd) purgeList(ctx context.Context, p *process, node *client, id s
 		if list.s3Bucket != "" {
 			body["s3_bucket"] = list.s3Bucket
 		}
-		if err := c.purge(ctx, p, node, body, id); err != nil {
+		entries, err := c.purge(ctx, p, node, body, id)
+		if err != nil {
 			if len(keys) > len(part) {
 				err = fmt.Errorf("stopped at keys %d to %d of %d: %w", sent+1, sent+len(part), len(keys), err)
 			}
 			return err
 		}
-		sent += len(part)
+		sent, leftOut = sent+len(part), append(leftOut, entries...)
 	}
 	if list.warning == "" && list.s3Bucket == "" { // an inventory is a list of keys, and often of deleted objects
 		checkKeys(ctx, p.stderr, node, *c.Bucket, keys)
 	}
-	return nil
+	return leftOutError(leftOut)
 }

@@ -125,8 +125,39 @@ func TestPurgeNamesTheOtherEntries(t *testing.T) {
 	env["ROOKERY_TOKEN"] = "ci"
 	r := rookery(t, env, "purge", "--bucket", "app", "--key", "a", "--id", "x")
 	const want = "purge x\nalso in the bucket public, which shows the same objects\ncomplete, except in theirs\n"
-	if r.code != exitDone || r.stdout != want || !strings.Contains(r.stderr, `the bucket "theirs" shows these objects too`) {
-		t.Errorf("got %+v, want %q and a warning", r, want)
+	warns := strings.Contains(r.stderr, `the bucket "theirs" shows these objects too`)
+	if r.code != exitFailed || r.stdout != want || !warns {
+		t.Errorf("got %+v, want %q, a warning and a failure", r, want)
+	}
+}
+
+func TestPurgeFailsIfItLeavesOutAnEntry(t *testing.T) {
+	views := object.Views{{Name: "app", Bucket: "acme"}, {Name: "theirs", Bucket: "acme", Prefix: "t/"}}
+	settings := admin.NewSettings("admin", []string{"app", "theirs"}, views).
+		WithTokens([]admin.NamedToken{{Name: "ci", Token: "ci", Actions: []string{"purge"}, Buckets: []string{"app"}}})
+	list := "t/a\n"
+	for i := range purge.MaxScopes {
+		list += fmt.Sprintf("k%d\n", i)
+	}
+	for _, c := range []struct {
+		flags        []string
+		code, purges int
+	}{
+		{[]string{"--key", "a"}, exitDone, 1},
+		{nil, exitFailed, 1},
+		{[]string{"--key", "t/a", "--json"}, exitFailed, 1},
+		{[]string{"--prefix", "t/", "--wait", "0"}, exitFailed, 1},
+		{[]string{"--keys", writeConfig(t, list)}, exitFailed, 2}, // the rest of the list is still purged
+	} {
+		env := node(t, func(o *admin.Options) {
+			o.Council = &fakeCouncil{reports: []council.Report{progress(7, true)}}
+			o.Settings = func() *admin.Settings { return settings }
+		})
+		env["ROOKERY_TOKEN"] = "ci"
+		r := rookery(t, env, append([]string{"purge", "--bucket", "app"}, c.flags...)...)
+		if r.code != c.code || strings.Count(r.stdout, "complete") != c.purges {
+			t.Errorf("%q: got %+v, want the code %d after %d purges", c.flags, r, c.code, c.purges)
+		}
 	}
 }
 

@@ -24,10 +24,11 @@ node: {name: planted-node, zone: planted-zone, data_dir: %q}
 server: {address: 127.0.0.1, port: %d, drain: 0s}
 admin: {port: %d, token: planted-token}
 reload: {watch: false}
-cache: {memory: 64MiB, disk: 1GiB}
+cache: {memory: 64MiB, disk: 1GiB, ttl: 1h}
 buckets:
   - name: planted-open
     s3: {bucket: planted-store, endpoint: %[4]q, anonymous: true}
+    auth: {enabled: false}
     cache: {reserves: [{match: "planted-folder/*", size: 64MiB}]}
     hooks: {response: [{when: "host == 'planted.example'", set: {X-Planted: planted-value, Size: "987654321"}}]}
   - name: planted-closed

@@ -17,7 +17,7 @@ type ringCmd struct {
 	nodeFlags
 	Offset    uint64    `help:"A position in the object, in bytes. Each extent of 64 MiB has its own owner." default:"0" placeholder:"BYTES"`
 	VersionID string    `help:"The object's version ID at S3." placeholder:"ID"`
-	Key       keyOfArgs `arg:"" help:"The object, as bucket:name."`
+	Key       keyOfArgs `arg:"" help:"The object, as bucket:key."`
 }
 
 // Help returns the last part of the --help text.

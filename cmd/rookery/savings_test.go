@@ -44,7 +44,7 @@ The counts of rook-2 are missing: the node has failed
 
 Prices and assumptions
 
-- S3 charges 0.4 for 1,000 GETs and 0 for 1,000 lists.
+- S3 charges 0.4 for 1,000 GETs and 0 for 1,000 listings.
 - A GB costs 0 from S3 to the readers, 0 from S3 to the nodes, 0 between zones, and 0 from the nodes to the readers.
 - No load balancer is priced (balancer_per_gb). Each reader counts as being in its node's zone (cross_zone_readers).
 - A node costs 0.01 an hour.

@@ -46,18 +46,18 @@ type loadConfig func(path string, getenv config.Getenv) (*config.Config, []confi
 // Help is the end of what --help prints.
 func (serveCmd) Help() string {
 	return "With s3://BUCKET it needs no file: " +
-		"it serves that bucket on loopback, with a cache in your cache folder, and prints\n" +
+		"it serves that bucket on loopback, with a cache in your cache directory, and prints\n" +
 		"what to try next. " +
 		"Credentials and region are those of AWS's tools; without any, it reads the bucket as a public one.\n\n" +
 		"With hf:// it is a mirror of Hugging Face in the same way. " +
 		"hf://OWNER or hf://OWNER/NAME limits it to those\nrepositories, which it then reads with $HF_TOKEN.\n\n" +
-		"With --config, SIGHUP makes it take its configuration anew, as does a change of the file: " +
-		"entirely, or not at all.\n" +
-		"A file that needs a restart only revokes the keys and tokens that it no longer has.\n" +
-		"SIGINT, SIGTERM and SIGQUIT end it: " +
-		"it leaves the ring, serves on for server.drain so that balancers notice,\n" +
+		"With --config, it reloads its configuration at SIGHUP or when the file changes. " +
+		"An invalid file changes nothing.\n" +
+		"A file that needs a restart applies its other changes, unless they may rely on the restart.\n" +
+		"SIGINT, SIGTERM and SIGQUIT stop it: " +
+		"it leaves the ring, keeps serving for server.drain so that balancers notice,\n" +
 		"meanwhile hands over what it owned, finishes what it serves within server.body_drain and exits with 0.\n" +
-		"A second signal ends it at once.\n\n" +
+		"A second signal stops it at once.\n\n" +
 		"Example:\n\n\trookery serve s3://acme-products\n" +
 		"\trookery serve s3://acme-products --ttl 1h\n" +
 		"\trookery serve s3://photos/2024/ --endpoint http://127.0.0.1:9000 --port 8081\n" +
@@ -122,8 +122,8 @@ func (c *serveCmd) serve(ctx context.Context, p *process) (json bool, err error)
 		log.Info("the configuration is one of Yatagarasu: rookery migrate prints it as Rookery's own", "file", c.Config)
 	}
 	run.LogWarnings(log, warnings)
-	if names := confirmedBuckets(cfg); names != "" {
-		log.Info("S3 confirms each read of an S3 client", "buckets", names, "hint", lifetimeHint)
+	if names := unstatedBuckets(cfg); names != "" {
+		log.Info("each read is revalidated at S3", "buckets", names, "hint", ttlHint)
 	}
 	limitMemory(cfg.Cache.MemoryBytes, p.getenv)
 	ctx, drain := context.WithCancel(ctx)

@@ -18,7 +18,7 @@ import (
 
 // bucketFlags are the arguments with which serve needs no file.
 type bucketFlags struct {
-	Bucket    *bucketURL `arg:"" optional:"" help:"Instead of --config: s3://BUCKET, s3://BUCKET/FOLDER, 's3://*' for all buckets, or hf:// for Hugging Face, to serve it to this machine alone."`
+	Bucket    *bucketURL `arg:"" optional:"" help:"Instead of --config: s3://BUCKET, s3://BUCKET/PREFIX, 's3://*' for all buckets, or hf:// for Hugging Face, to serve it to this machine alone."`
 	Endpoint  *string    `aliases:"endpoint-url" help:"With a bucket: the URL of an S3 other than AWS, or of another Hub. Also $$AWS_ENDPOINT_URL or $$HF_ENDPOINT." placeholder:"URL"`
 	Region    string     `help:"With a bucket: its region. Also $$AWS_REGION, or that of the profile." placeholder:"NAME"`
 	Profile   string     `help:"With a bucket: the profile in ~/.aws. Also $$AWS_PROFILE." placeholder:"NAME"`
@@ -26,7 +26,7 @@ type bucketFlags struct {
 	Port      *int       `help:"With a bucket: the port for clients; the first free one from 8080 if not given. With 0, any free one." placeholder:"N"`
 	AllUsers  bool       `help:"With a bucket: let every user of this machine read it with your credentials. On Linux, only you and root may otherwise."`
 
-	TTL          string `help:"With s3://: how long objects are served without asking S3, such as 1h. Without it or --cache-profile, S3 confirms each read of an S3 client." placeholder:"DURATION"`
+	TTL          string `help:"With s3://: the longest time for which an object is served without a revalidation, such as 1h. Without it or --cache-profile, each read is revalidated." placeholder:"DURATION"`
 	CacheProfile string `help:"With s3://: the cache profile, by who changes the objects: followed (at MinIO), immutable, lakehouse or strict." placeholder:"NAME"`
 }
 
@@ -49,7 +49,7 @@ func (u *bucketURL) UnmarshalText(text []byte) error {
 	case !ok || u.name == "":
 		return fmt.Errorf("want s3://BUCKET, not %q; a configuration file goes after --config", text)
 	case strings.Contains(u.prefix, "*"):
-		return fmt.Errorf("%q: want a folder without wildcards, such as s3://%s/img/", text, u.name)
+		return fmt.Errorf("%q: want a prefix without wildcards, such as s3://%s/img/", text, u.name)
 	case u.prefix != "" && !strings.HasSuffix(u.prefix, "/"):
 		u.prefix += "/"
 	}
@@ -81,7 +81,7 @@ func (f *bucketFlags) check() error {
 	case f.Bucket.isHub && f.TTL+f.CacheProfile != "":
 		return errors.New("hf:// has no --ttl and no --cache-profile")
 	}
-	if err := checkLifetime(f.TTL, f.CacheProfile); err != nil {
+	if err := checkFreshnessFlags(f.TTL, f.CacheProfile); err != nil {
 		return err
 	}
 	trial := f.node(&s3client.Ambient{Region: "us-east-1"})
@@ -209,7 +209,7 @@ const localS3 = `    anonymous_lists: true
 
 // argumentOfKey translates the keys in errors of the configuration.
 var argumentOfKey = strings.NewReplacer(
-	"buckets[0].name", "the bucket", "buckets[0].s3.prefix", "the folder",
+	"buckets[0].name", "the bucket", "buckets[0].s3.prefix", "the prefix",
 	"buckets[0].s3.endpoint", "--endpoint", "buckets[0].s3.region", "--region",
 	"buckets[0].huggingface.endpoint", "--endpoint or HF_ENDPOINT", "buckets[0].huggingface.token", "HF_TOKEN")
 
@@ -219,7 +219,8 @@ func (l *localNode) config() (*config.Config, error) {
 		"ADMIN_PORT": strconv.Itoa(l.adminPort), "TOKEN": l.token, "PROBES": "/",
 		"DISK": strconv.FormatInt(l.diskBytes, 10), "BUCKET": l.bucket.name, "PREFIX": l.bucket.prefix,
 		"REGION": l.region, "ENDPOINT": l.endpoint, "ANONYMOUS": strconv.FormatBool(l.anonymous),
-		"REPOS": l.bucket.repos, "HF_TOKEN": l.hubToken, "TTL": l.ttl, "CACHE_PROFILE": l.cacheProfile,
+		"REPOS": l.bucket.repos, "HF_TOKEN": l.hubToken, "TTL": l.ttl,
+		"CACHE_PROFILE": cmp.Or(l.cacheProfile, "strict"),
 	}
 	if l.bucket.name == "health" || l.bucket.name == "ready" { // the probes would hide its lists
 		values["PROBES"] = "/-/"
@@ -258,12 +259,8 @@ func (l *localNode) bucketKeys() string {
 	if l.bucket.prefix != "" {
 		text += "      prefix: \"${PREFIX}\"\n"
 	}
-	text += "    cache:\n      prefetch: true\n"
 	if l.ttl != "" {
-		text += "      freshness: {default: \"${TTL}\"}\n"
+		return text + `    cache: {prefetch: true, ttl: "${TTL}"}`
 	}
-	if l.cacheProfile != "" {
-		text += "      profile: \"${CACHE_PROFILE}\"\n"
-	}
-	return text
+	return text + `    cache: {prefetch: true, profile: "${CACHE_PROFILE}"}`
 }

@@ -91,9 +91,9 @@ func TestServeABucket(t *testing.T) {
 	s3 := s3test.Start(t)
 	s3.Put(pattern.Object{Bucket: "acme", Key: "img/", Version: "1"}, s3test.Meta{})
 	s3.Put(pattern.Object{Bucket: "acme", Key: "img/a b+$(c)&'ü.jpg", Version: "1", Size: 100}, s3test.Meta{})
-	c := servingBucket(t, s3, "s3://acme")
+	c := servingBucket(t, s3, "s3://acme", "--ttl", "1h")
 	c.printed(`(because no AWS credentials were found)`)
-	object, page := c.printed(`curl .* (http://127\.0\.0\.1:\d+/acme/img/[\w%.]+)\n`), c.printed(`page at (\S+)`)
+	object, page := c.printed(`curl .* (http://127\.0\.0\.1:\d+/acme/img/[\w%.]+)\n`), c.printed(`web UI at (\S+)`)
 	for i, exchange := range [][4]string{
 		{"GET", object, "", "200 MISS"},
 		{"GET", object, "localhost", "200 HIT"},
@@ -139,7 +139,7 @@ func TestServeABucket(t *testing.T) {
 	c.signal(syscall.SIGINT)
 	c.exits(exitDone)
 
-	c = servingBucket(t, s3, "s3://acme", "--anonymous")
+	c = servingBucket(t, s3, "s3://acme", "--anonymous", "--ttl", "1h")
 	if got := answered(t, "GET", c.printed(`curl .* (http\S+)`), ""); got != "200 HIT" || c.pasted("cat") == token {
 		t.Errorf("after a restart: %s, or the same token", got)
 	}
@@ -182,7 +182,7 @@ func TestServeUsage(t *testing.T) {
 		"s3://* --anonymous" + s3:                     "only for credentials",
 		"s3://b/img/*" + s3:                           "without wildcards",
 		"s3://a:b" + s3:                               `the bucket: "a:b"`,
-		"s3://b/../x" + s3:                            "the folder: has a .. segment",
+		"s3://b/../x" + s3:                            "the prefix: has a .. segment",
 		"s3://b --port 65536" + s3:                    "--port",
 		"s3://b --endpoint 127.0.0.1:9000":            "--endpoint: want a URL",
 		"s3://b --config f" + s3:                      "--config goes without",

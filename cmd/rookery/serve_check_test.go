@@ -49,17 +49,19 @@ func TestServeEndsOnlyIfASettingIsCertainlyWrong(t *testing.T) {
 			w.WriteHeader(c.status)
 			fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", c.code, c.message)
 		}))
-		if t.Cleanup(s3.Close); c.status == 0 {
-			s3.Close()
+		t.Cleanup(s3.Close)
+		endpoint := s3.URL
+		if c.status == 0 {
+			endpoint = "http://" + testkit.RefusingAddress(t)
 		}
 		if c.cure != "" {
-			r := rookery(t, map[string]string{"HOME": t.TempDir()}, "serve", "s3://shop", "--endpoint", s3.URL, "--port", "0")
+			r := rookery(t, map[string]string{"HOME": t.TempDir()}, "serve", "s3://shop", "--endpoint", endpoint, "--port", "0")
 			if r.code != exitFailed || !strings.Contains(r.stderr, c.cure) || strings.Contains(r.stderr, "s3.") {
 				t.Errorf("%s: %+v", c.code, r)
 			}
 			continue
 		}
-		l := &localNode{bucket: &bucketURL{name: "shop"}, endpoint: s3.URL, region: "us-east-1"}
+		l := &localNode{bucket: &bucketURL{name: "shop"}, endpoint: endpoint, region: "us-east-1"}
 		l.dir, l.token, l.port, l.adminPort, l.diskBytes = t.TempDir(), "t", 1, 2, mostDiskBytes
 		cfg, err := l.config()
 		testkit.Must(t, err)

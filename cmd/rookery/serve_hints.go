@@ -49,19 +49,19 @@ func (l *localNode) printHints(ctx context.Context, w io.Writer) {
 	if l.bucket.name != object.Every {
 		l.printReads(ctx, &out, base+"/"+name+"/")
 	}
-	terminal.Fprintf(&out, "Use it with S3 clients:\n  aws --endpoint-url %s --no-sign-request s3 ls s3://%s/\n",
+	terminal.Fprintf(&out, "Use it with tools for S3:\n  aws --endpoint-url %s --no-sign-request s3 ls s3://%s/\n",
 		base, name)
 	program, flags := shellWord(programName()), l.adminFlags()
 	terminal.Fprintf(&out,
 		"See what the cache holds, and what it has saved:\n  %[1]s status %[2]s\n  %[1]s savings %[2]s\n",
 		program, flags)
-	l.printLifetime(&out, fmt.Sprintf("%s purge --bucket %s %s", program, name, flags))
+	l.printFreshness(&out, fmt.Sprintf("%s purge --bucket %s %s", program, name, flags))
 	l.printEnd(w, &out)
 }
 
-// printLifetime says what readers see, how to choose a lifetime if there is none, and when to run the command purge.
-func (l *localNode) printLifetime(w io.Writer, purge string) {
-	terminal.Fprintf(w, "%s\n", lifetimeText(l.ttl, l.cacheProfile))
+// printFreshness says what readers see, how to set a TTL if there is none, and when to run the command purge.
+func (l *localNode) printFreshness(w io.Writer, purge string) {
+	terminal.Fprintf(w, "%s\n", freshnessText(l.ttl, l.cacheProfile))
 	switch {
 	case l.unfollowed != "":
 		terminal.Fprintf(w, "The events do not arrive now: %s.\n", l.unfollowed)
@@ -70,11 +70,6 @@ func (l *localNode) printLifetime(w io.Writer, purge string) {
 		terminal.Fprintf(w, "After a change at S3:\n  %s\n", purge)
 	default:
 		fmt.Fprintln(w, "To save the requests too, start with --ttl 1h, or --cache-profile immutable or lakehouse.")
-		if !l.anonymous && !object.IsAWS(object.StoreOf(l.endpoint, l.region)) {
-			fmt.Fprintln(w, "At MinIO, --cache-profile followed is the safe choice, because changes still show.")
-		}
-		terminal.Fprintf(w, "Browsers and curl get cached objects for an hour, unless their headers say otherwise. "+
-			"After a change at S3:\n  %s\n", purge)
 	}
 }
 
@@ -92,7 +87,7 @@ func (l *localNode) adminFlags() string {
 
 // printEnd writes the hints so far and the last ones, in one piece.
 func (l *localNode) printEnd(w io.Writer, hints *strings.Builder) {
-	terminal.Fprintf(hints, "Open the page at %s/ and log in with the token:\n  cat %s\n",
+	terminal.Fprintf(hints, "Open the web UI at %s/ and log in with the token:\n  cat %s\n",
 		l.adminURL(), shellWord(l.tokenFile()))
 	fmt.Fprintf(w, "%s\nCtrl-C stops the node. The cache stays for the next start.\n", hints)
 }
@@ -110,8 +105,11 @@ func (l *localNode) printReads(ctx context.Context, w io.Writer, folder string) 
 	}
 	name := strings.NewReplacer("+", "%20", "%2F", "/").Replace(url.QueryEscape(sample.Key))
 	outcome := "HIT"
-	if l.cacheProfile == "strict" || l.cacheProfile == "lakehouse" || l.unfollowed != "" {
-		outcome = "REVALIDATED if S3 confirms the read, or else to HIT"
+	switch {
+	case l.cacheProfile == "lakehouse" || l.unfollowed != "":
+		outcome = "REVALIDATED or HIT"
+	case l.ttl == "" && cmp.Or(l.cacheProfile, "strict") == "strict":
+		outcome = "REVALIDATED"
 	}
 	terminal.Fprintf(w, "Read an object twice, and see x-cache turn to %s:\n  curl -sS -D- -o /dev/null %s%s%s\n",
 		outcome, part, folder, name)
@@ -141,7 +139,7 @@ func findSample(ctx context.Context, folder string) (sample listedObject, err er
 	err = xml.NewDecoder(io.LimitReader(res.Body, maxAnswerBytes)).Decode(&answer)
 	if err != nil || res.StatusCode != http.StatusOK {
 		return sample, fmt.Errorf("listing the bucket gave %d %s",
-			res.StatusCode, cmp.Or(answer.Code, "and no valid list"))
+			res.StatusCode, cmp.Or(answer.Code, "and no valid listing"))
 	}
 	for _, o := range answer.Contents {
 		unchanged := path.Clean("/"+o.Key) == "/"+o.Key // curl removes "." and ".."

@@ -35,13 +35,13 @@ func (l *localNode) openDir(getenv func(string) (string, bool)) (io.Closer, erro
 	if !filepath.IsAbs(folder) {
 		var err error
 		if folder, err = os.UserCacheDir(); err != nil {
-			return nil, fmt.Errorf("find a folder for the cache: %w", err)
+			return nil, fmt.Errorf("find a directory for the cache: %w", err)
 		}
 	}
 	id := sha256.Sum256([]byte(strings.TrimRight(l.endpoint, "/") + "\x00" + l.bucket.String()))
 	l.dir = filepath.Join(folder, "rookery", fmt.Sprintf("%s-%x", l.bucket.shownName(), id[:6]))
 	if err := cmp.Or(os.MkdirAll(l.dir, 0o700), os.Chmod(l.dir, 0o700)); err != nil {
-		return nil, fmt.Errorf("create the folder for the cache (XDG_CACHE_HOME chooses another): %w", err)
+		return nil, fmt.Errorf("create the directory for the cache (XDG_CACHE_HOME chooses another): %w", err)
 	}
 	lock, err := l.lockDir()
 	if err != nil {
@@ -78,7 +78,7 @@ func (l *localNode) lockDir() (*os.File, error) {
 	case errors.Is(err, syscall.EWOULDBLOCK):
 		pid, _ := io.ReadAll(io.LimitReader(lock, 20)) // only for the message
 		err = fmt.Errorf("process %s already serves %s from %s: "+
-			"use it, stop it, or give this one another cache folder with XDG_CACHE_HOME", pid, l.bucket, l.dir)
+			"use it, stop it, or give this one another cache directory with XDG_CACHE_HOME", pid, l.bucket, l.dir)
 	case err != nil:
 		err = fmt.Errorf("lock %s: %w", l.dir, err)
 	default:

@@ -36,7 +36,7 @@ func TestAJSONLogHasOnlyJSONLines(t *testing.T) {
 		})
 	}
 	r := rookery(t, nil, "serve", "--config", writeConfig(t, text+"# format: json\nbukets: 1\n"))
-	if json.Valid([]byte(r.stderr)) || !strings.Contains(r.stderr, "rookery.yaml:9:1: bukets") {
+	if json.Valid([]byte(r.stderr)) || !strings.Contains(r.stderr, "rookery.yaml:10:1: bukets") {
 		t.Errorf("a log in plain text: %s", r.stderr)
 	}
 }

@@ -76,9 +76,10 @@ node: {name: rook-0, data_dir: %q}
 server: {address: 127.0.0.1, port: %d, drain: 0s, body_drain: 1s}
 admin: {port: %d, token: t}
 audit_log: {enabled: true, outputs: [stderr]}
+cache: {ttl: 1h}
 observability: {tracing: {enabled: true, endpoint: "http://%s", sampling_ratio: 1}}
 buckets:
-  - {name: a, s3: {bucket: b, endpoint: %q, anonymous: true}, audit: reads, video: {enabled: true}}
+  - {name: a, s3: {bucket: b, endpoint: %q, anonymous: true}, auth: {enabled: false}, audit: reads, video: {enabled: true}}
 `
 
 // The log, the audit log, traces, systemd's socket and ffmpeg are all broken.

@@ -47,7 +47,7 @@ func TestServeABucketOnlyToItsUser(t *testing.T) {
 	for flag, isOpen := range map[string]bool{"--ttl=1h": false, "--all-users": true, "--anonymous": true} {
 		t.Run(flag, func(t *testing.T) {
 			c := servingBucket(t, s3, "s3://acme", flag)
-			object, page := c.printed(`curl .* (http\S+/acme/x)\n`), c.printed(`page at (\S+)`)
+			object, page := c.printed(`curl .* (http\S+/acme/x)\n`), c.printed(`web UI at (\S+)`)
 			for _, r := range [][2]string{ // the lean engine, net/http, and the admin listener
 				{http.MethodGet, object}, {http.MethodOptions, object}, {http.MethodGet, page + "metrics"},
 			} {

@@ -19,8 +19,7 @@ import (
 
 const (
 	waitsForWriter = "not used until their writer closes them"
-	bucketsAuth    = "    auth: {enabled: true, jwt: {enabled: false}, " +
-		"sigv4: {keys: [{access_key: KEY, secret_key: 0123456789abcdef0123456789abcdef}]}}\n"
+	denyAll        = "    hooks: {request: [{deny: true}]}\n"
 )
 
 // servingClosed starts a node whose bucket a is closed by the file's last line.
@@ -29,8 +28,8 @@ func servingClosed(t *testing.T, sections string) *served {
 	s3 := s3test.Start(t)
 	s3.Put(pattern.Object{Bucket: "b", Key: "k", Version: "1", Size: 10}, s3test.Meta{})
 	t.Cleanup(http.DefaultClient.CloseIdleConnections)
-	bucket := fmt.Sprintf("buckets:\n  - name: a\n    s3: {bucket: b, endpoint: %q, anonymous: true}\n", s3.URL)
-	return serving(t, sections+bucket+bucketsAuth)
+	bucket := fmt.Sprintf("buckets:\n  - name: a\n    cache: {ttl: 1h}\n    s3: {bucket: b, endpoint: %q, anonymous: true}\n", s3.URL)
+	return serving(t, sections+bucket+"    auth: {enabled: false}\n"+denyAll)
 }
 
 // beginWriting writes the beginning of a file, and leaves it open.
@@ -53,7 +52,7 @@ func finishWriting(t *testing.T, file *os.File, rest string) {
 
 // half returns a valid file, with a bucket c that is open.
 func (s *served) half() string {
-	return strings.Replace(strings.TrimSuffix(s.text, bucketsAuth), "name: a", "name: c", 1)
+	return strings.Replace(strings.TrimSuffix(s.text, denyAll), "name: a", "name: c", 1)
 }
 
 // awaitWriter waits until the node has put a change off, and checks that it has applied and refused none.
@@ -108,7 +107,7 @@ func TestReloadWaitsForTheWriter(t *testing.T) {
 				return strings.Contains(s.stderr.String(), waitsForWriter)
 			})
 			s.awaitStatus(t, "/a/k", 403)
-			finishWriting(t, file, bucketsAuth)
+			finishWriting(t, file, denyAll)
 			s.awaitStatus(t, "/c/k", 403)
 		})
 	}

@@ -59,7 +59,7 @@ func (s *served) rewrite(t *testing.T, from, to string) {
 const oneBucket = `
 reload: {watch: %t}
 buckets:
-  - {name: a, s3: {bucket: b, endpoint: %q, anonymous: true}}
+  - {name: a, cache: {ttl: 1h}, s3: {bucket: b, endpoint: %q, anonymous: true}, auth: {enabled: false}}
 `
 
 // A node starts with an example configuration of Yatagarasu, which has a listener for metrics and a log
@@ -117,19 +117,11 @@ func TestSIGHUP(t *testing.T) {
 		t.Fatal(err)
 	}
 	request.Header.Set("Authorization", "Bearer t")
-	// The node logs the refusal shortly before its reload ends, and answers 409 until then.
-	var status int
-	var body []byte
-	testkit.Until(t, "the end of the reload", func() bool {
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer response.Body.Close()
-		status = response.StatusCode
-		body, _ = io.ReadAll(response.Body)
-		return status != http.StatusConflict
-	})
+	response, err := http.DefaultClient.Do(request)
+	testkit.Must(t, err)
+	body, err := io.ReadAll(response.Body)
+	testkit.Must(t, err, response.Body.Close())
+	status := response.StatusCode
 	if status != 422 || !strings.Contains(string(body), s.file+":7:6: buckets[0].nome: unknown key") {
 		t.Errorf("POST: %d %s", status, body)
 	}
@@ -166,7 +158,7 @@ func TestAReloadWaitsForItsSecrets(t *testing.T) {
 	s3.Put(pattern.Object{Bucket: "b", Key: "k", Version: "1", Size: 1000}, s3test.Meta{})
 	s := serving(t, fmt.Sprintf(oneBucket, true, s3.URL))
 	secret := filepath.Join(t.TempDir(), "credentials")
-	s.text = strings.Replace(s.text, "anonymous: true}", "credentials_file: "+secret+"}, auth: {enabled: false}", 1)
+	s.text = strings.Replace(s.text, "anonymous: true}", "credentials_file: "+secret+"}", 1)
 	s.rewrite(t, "name: a", "name: c")
 	testkit.Until(t, "the refusal in the log", func() bool { return strings.Contains(s.stderr.String(), secret+": no such file") })
 	if status, _ := s.get(t, "/a/k"); status != 200 {

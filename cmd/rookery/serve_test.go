@@ -22,7 +22,8 @@ server: {address: 127.0.0.1, port: %d}
 admin: {port: %d, token: t}
 cluster: {bind: "127.0.0.1:%d", peer_bind: "127.0.0.1:%d", gossip_key: "a2tra2tra2tra2tra2tra2tra2tra2tra2tra2tra2s="}
 buckets:
-  - {name: b, s3: {bucket: b, endpoint: "http://127.0.0.1:1", anonymous: true}}
+  - {name: b, s3: {bucket: b, endpoint: "http://127.0.0.1:1", anonymous: true}, auth: {enabled: false}}
+cache: {ttl: 1h}
 `
 
 func TestServeNamesAPortInUse(t *testing.T) {

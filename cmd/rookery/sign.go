@@ -16,10 +16,10 @@ type signCmd struct {
 	SecretFile string        `help:"A file with the key's secret. Without it, the secret is read from $$ROOKERY_SIGN_SECRET." placeholder:"FILE"`
 	URL        clientURL     `name:"url" required:"" help:"The URL of Rookery for clients; /BUCKET/KEY is appended. If it has a path, it is the whole URL of the object. Its query is signed too." placeholder:"URL"`
 	Bucket     string        `required:"" help:"The bucket's name in the configuration of Rookery." placeholder:"NAME"`
-	Key        string        `required:"" help:"The name of the object." placeholder:"NAME"`
+	Key        string        `required:"" help:"The key of the object." placeholder:"NAME"`
 	Expires    time.Duration `help:"How long the URL is valid; ${default} if not given. At most the bucket's auth.signed_urls.max_expiry." default:"1h" placeholder:"TIME"`
 	IP         string        `name:"ip" help:"The only client address that may use the URL, or a prefix such as 192.0.2.0/24." placeholder:"ADDRESS" xor:"size"`
-	Size       bool          `help:"Sign only the parameters of an image, for ever and without the right to read it. Needs auth.signed_urls.sizes." xor:"size"`
+	Size       bool          `help:"Sign only the parameters of an image, for ever and without the permission to read it. Needs auth.signed_urls.sizes." xor:"size"`
 }
 
 // Help returns the last part of the --help text.

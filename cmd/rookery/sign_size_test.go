@@ -11,7 +11,7 @@ import (
 func TestTheManualsSignedSize(t *testing.T) {
 	const secret = "0123456789abcdef0123456789abcdef"
 	block := func(language string) string {
-		page := readFile(t, "docs/reference/credentials.md")
+		page := readFile(t, "docs/guide/access.md")
 		return regexp.MustCompile("(?s)### Signed sizes.*?```" + language + "\n(.*?)```").FindStringSubmatch(page)[1]
 	}
 	env := map[string]string{"ROOKERY_SIGN_SECRET": secret}

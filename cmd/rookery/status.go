@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"rookery/admin"
 	"rookery/internal/cli/terminal"
@@ -31,6 +32,8 @@ type status struct {
 	// Nodes is what each member reports of itself. NodesError says why it is missing.
 	Nodes      []admin.NodeView `json:"nodes"`
 	NodesError string           `json:"nodes_error,omitempty"`
+	// Stopped has the nodes that have drained lately.
+	Stopped []admin.StoppedNode `json:"stopped,omitempty"`
 	// Refusing has the buckets that refuse most requests.
 	Refusing []admin.Refusing `json:"refusing,omitempty"`
 	// Warnings are the cluster's other problems.
@@ -80,7 +83,7 @@ func fetchStatus(ctx context.Context, node *client) (status, error) {
 		s.NodesError = err.Error()
 	}
 	s.Nodes, s.Refusing, s.WeightAdvice = all.Nodes, all.Refusing, weightAdvice(all.Nodes)
-	s.Warnings = all.Warnings
+	s.Warnings, s.Stopped = all.Warnings, all.Stopped
 	return s, ctx.Err()
 }
 
@@ -150,6 +153,9 @@ func (s *status) memberTable(w io.Writer) {
 		terminal.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n",
 			m.Name, memberState(m), orNone(m.Zone), orNone(m.PeerAddress), orNone(m.Version), s.healthOf(m.Name))
 	}
+	for _, n := range s.Stopped {
+		terminal.Fprintf(w, "%s\tstopped\t%s\t-\t-\tsince %s\n", n.Name, orNone(n.Zone), n.At.Format(time.RFC3339))
+	}
 	if s.NodesError != "" {
 		terminal.Fprintf(w, "the health of the members is unknown: %s\n", s.NodesError)
 	}
@@ -195,7 +201,7 @@ func (s *status) cacheTable(w io.Writer) {
 	fmt.Fprintf(w, "origin\t%d requests, %s received\n", reads.Origin.Requests, size(int64(reads.Origin.Bytes)))
 	s.confirmedRow(w)
 	fmt.Fprintf(w, "collapsed\t%d readers waited for another's request\n", reads.Collapsed)
-	fmt.Fprintf(w, "bypassed\t%d answers were not for the cache\n", reads.Bypassed)
+	fmt.Fprintf(w, "bypassed\t%d responses were not cacheable\n", reads.Bypassed)
 	fmt.Fprintf(w, "flights\t%d, holding %s\n", flights.Count, size(flights.Bytes))
 	fmt.Fprintf(w, "evicted\t%d records, %s reclaimed, %s kept by copying\n", disk.Evictions,
 		size(int64(disk.ReclaimedBytes)), size(int64(disk.ReinsertedBytes)))
@@ -210,7 +216,7 @@ func (s *status) confirmedRow(w io.Writer) {
 	for _, n := range s.Nodes {
 		if n.Name == s.Health.Node && n.Status != nil {
 			c := n.Status.Traffic.Details.Confirmed
-			fmt.Fprintf(w, "confirmed\t%d of its clients' hits needed a request to S3\n", c.Hot+c.Disk+c.Peer+c.Redis)
+			fmt.Fprintf(w, "revalidated\t%d of its clients' hits needed a request to S3\n", c.Hot+c.Disk+c.Peer+c.Redis)
 		}
 	}
 }
@@ -219,6 +225,10 @@ func (s *status) confirmedRow(w io.Writer) {
 const dateAndTime = "2006-01-02 15:04:05 MST"
 
 func followedText(b admin.Followed) string {
+	if b.IsSampleOnly {
+		return b.Bucket + " is followed since " + b.Since.Format(dateAndTime) +
+			", on the evidence of a sample alone: its notifications cannot be verified"
+	}
 	if b.IsFollowed {
 		return b.Bucket + " is followed since " + b.Since.Format(dateAndTime)
 	}
@@ -254,7 +264,7 @@ func councilText(c admin.CouncilView) string {
 
 func leaseText(l admin.Lease) string {
 	if !l.Held {
-		return "none: hits are confirmed with S3"
+		return "none: hits are revalidated at S3"
 	}
 	if l.Until == nil {
 		return "held"

@@ -52,13 +52,13 @@ func TestStatusWorksWhileTheFileHasAFault(t *testing.T) {
 	address, err := url.Parse(env["ROOKERY_ADMIN"])
 	testkit.Must(t, err)
 	listener := fmt.Sprintf("admin:\n  port: %s\n\n# the token\n  token: %q\n", address.Port(), env["ROOKERY_TOKEN"])
-	const buckets = "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]\n"
+	const buckets = "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, cache: {ttl: 1h}}]\n"
 	for _, c := range []struct {
 		text, want string
 		code       int
 	}{
 		{listener + "buckets: [{name: b, write: true, s3: {bucket: b}, auth: {enabled: false}}]", "did you mean writes?", exitDone},
-		{listener + "buckets: [{name: \"${UNSET}\", s3: {bucket: b}, auth: {enabled: false}}]", "UNSET", exitDone},
+		{listener + "buckets: [{name: \"${UNSET}\", s3: {bucket: b}, auth: {enabled: false}, cache: {ttl: 1h}}]", "UNSET", exitDone},
 		{"node: {name: [n\n" + listener + buckets, "not YAML", exitDone},
 		{listener + "buckets:\n  - name: b\n   s3: {", "not YAML", exitDone},
 		{listener + "  colour: red\n" + buckets, "admin.colour: unknown key", exitDone},
@@ -83,7 +83,7 @@ func TestStatusShowsRefusingBucketsAndConfirmedHits(t *testing.T) {
 		Health: admin.Health{Node: "rook-1"}, Refusing: []admin.Refusing{{Text: "Bucket b refuses most requests"}},
 		Nodes: []admin.NodeView{{Member: admin.Member{Name: "rook-1"}, Status: own}}, Warnings: []string{"Too few."},
 	}
-	for _, want := range []string{"refusing Bucket b refuses most requests", "warning Too few.", "confirmed 7 of its clients' hits"} {
+	for _, want := range []string{"refusing Bucket b refuses most requests", "warning Too few.", "revalidated 7 of its clients' hits"} {
 		if got := s.text(); !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
 			t.Errorf("got %s, want %q", got, want)
 		}

@@ -26,7 +26,7 @@ const tailInterval = 500 * time.Millisecond
 type tailCmd struct {
 	nodeFlags
 	Bucket     string        `help:"Show only the requests to this bucket." placeholder:"NAME"`
-	Prefix     string        `help:"Show only the requests for names that begin with this text." placeholder:"TEXT"`
+	Prefix     string        `help:"Show only the requests for keys that begin with this text." placeholder:"TEXT"`
 	Client     string        `help:"Show only the requests of this access key or subject." placeholder:"NAME"`
 	Status     []string      `help:"Show only these statuses or classes, such as 403,5xx." placeholder:"STATUS"`
 	Misses     bool          `help:"Show only the reads that needed S3."`
@@ -110,8 +110,12 @@ func (c *tailCmd) print(w io.Writer, lines []tail.Line) error {
 
 // tailText describes a request in one line. It leaves out the phases that took less than a tenth of the time.
 func tailText(l *tail.Line) string {
+	method := l.Method
+	if l.IsList {
+		method = "LIST"
+	}
 	words := []string{
-		l.Time.Local().Format("15:04:05.000"), l.Node, strconv.Itoa(l.Status), oneWord(l.Method),
+		l.Time.Local().Format("15:04:05.000"), l.Node, strconv.Itoa(l.Status), oneWord(method),
 		oneWord(cmp.Or(l.Path, l.Bucket+"/"+l.Key)),
 	}
 	for _, field := range [][2]string{

@@ -32,7 +32,7 @@ func TestTryPrintsWhatTheManualShows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := regexp.MustCompile("(?s)## A folder for each user\n\n```yaml\n(.*?)```.*```console\n" +
+	found := regexp.MustCompile("(?s)## A prefix for each user\n\n```yaml\n(.*?)```.*```console\n" +
 		`\$ rookery try --config rookery.yaml (.*?)` + "\n(.*?)```").FindStringSubmatch(string(page))
 	if found == nil {
 		t.Fatal("the manual has no example")
@@ -51,8 +51,8 @@ buckets:
     auth: {enabled: true, public: true, jwt: {enabled: true}, sigv4: {keys: [{access_key: KEY, secret_key: "${JWT_SECRET}"}]}}
     ip_filter: {blocklist: [198.51.100.0/24]}
     authorization: {type: opa, opa_url: "http://SERVER", opa_policy_path: shop/allow}
-    transforms:
-      redact: {url: "http://SERVER/?key=hidden", version: "1"}
+    transforms: {redact: {url: "http://SERVER/?key=hidden", version: "1"}}
+    cache: {ttl: 1h}
     images:
       enabled: true
       watermarks:
@@ -127,6 +127,7 @@ func TestTryNamesTheLinesOfAnyFileThatANodeAccepts(t *testing.T) {
             key == 'b'
         - {match: c, deny: true}
     auth: {enabled: false}
+    cache: {ttl: 1h}
 `
 	plain := strings.Replace(text, "SECRET", "secret", 1)
 	wide := "\xff\xfe" + strings.Join(strings.Split(plain, ""), "\x00") + "\x00"
@@ -144,7 +145,7 @@ func TestTryNamesTheLinesOfAnyFileThatANodeAccepts(t *testing.T) {
 
 func TestTryAnswersForEveryFeatureWithoutANode(t *testing.T) {
 	const text = `buckets: [{name: b, s3: {bucket: b, region: eu-1}, auth: {enabled: false}, anonymous_lists: true, ` +
-		`events: true, graphql: {enabled: true},
+		`cache: {ttl: 1h}, events: true, graphql: {enabled: true},
   video: {enabled: true}, images: {enabled: true, allow: any}, compress: {enabled: true},
   transforms: {t: {url: "http://t.test"}}, hooks: {request: [{when: 'key == "denied"', deny: true}]}}]`
 	for _, target := range []string{
@@ -161,7 +162,7 @@ func TestTryAnswersForEveryFeatureWithoutANode(t *testing.T) {
 	}
 }
 
-const plainBucket = "buckets: [{name: b, s3: {bucket: b, region: eu-1}, auth: {enabled: false}}]"
+const plainBucket = "buckets: [{name: b, s3: {bucket: b, region: eu-1}, auth: {enabled: false}, cache: {ttl: 1h}}]"
 
 func TestTryEscapesControlCharacters(t *testing.T) {
 	for _, format := range []string{"--json=false", "--json"} {

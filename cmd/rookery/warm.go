@@ -22,12 +22,12 @@ import (
 type warmCmd struct {
 	nodeFlags
 	Bucket      *string        `help:"The bucket. Without --prefix, --repo, --keys or --manifest, all of its objects are read." placeholder:"NAME"`
-	Prefix      *string        `help:"Read the objects whose names begin with this text." placeholder:"TEXT"`
+	Prefix      *string        `help:"Read the objects whose keys begin with this text." placeholder:"TEXT"`
 	Repo        *string        `help:"In a mirror of Hugging Face, read a repository: [datasets/]OWNER/NAME[@REVISION]." placeholder:"REPO"`
 	Include     []string       `help:"Read only the files of --repo, or the objects, that match this pattern, such as '*.json'. May be repeated." placeholder:"PATTERN" sep:"none"`
 	Exclude     []string       `help:"Leave out the files or objects that match this pattern, such as 'onnx/*'. May be repeated." placeholder:"PATTERN" sep:"none"`
 	Keys        *string        `help:"Read the objects that this file names: a text with a key in each line, a .csv of S3 Batch Operations, a table with a column named key, or the manifest.json of an S3 Inventory. - is a text from standard input." placeholder:"FILE"`
-	Manifest    *string        `help:"The same with a file in S3: its name in the bucket, or s3://bucket/name." placeholder:"KEY"`
+	Manifest    *string        `help:"The same with a file in S3: its key in the bucket, or s3://BUCKET/KEY." placeholder:"KEY"`
 	Check       bool           `help:"Fetch no object, but say how much is cached. Exit with 1 unless all is."`
 	AllZones    bool           `help:"If each zone caches objects separately, do this in every zone, not only in that of the node."`
 	Rate        byteRate       `help:"The most that each node reads per second, such as 50MiB; 100MiB if not given." placeholder:"SIZE"`
@@ -171,7 +171,8 @@ func (c *warmCmd) Run(ctx context.Context, p *process) error {
 	}
 	isPrinted := func(warning string) bool { return slices.Contains(started.Warnings, warning) }
 	later := slices.DeleteFunc(slices.Clone(task.Warnings), isPrinted)
-	warn(p.stderr, later...)
+	isOutcome := func(warning string) bool { return c.Cancel == nil && warning == fmt.Sprint(c.outcome(&task.Task)) }
+	warn(p.stderr, slices.DeleteFunc(slices.Clone(later), isOutcome)...)
 	if c.JSON {
 		err = printJSON(p.stdout, admin.PrewarmTask{Task: task.Task, Warnings: append(started.Warnings, later...)})
 	}

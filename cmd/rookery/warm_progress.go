@@ -50,8 +50,12 @@ func warmLine(t *prewarm.Task) string {
 	if t.OnlyCheck {
 		return checkLine(t)
 	}
+	state := t.State
+	if state == prewarm.Complete && t.Failed > 0 {
+		state = "ended with errors"
+	}
 	line := fmt.Sprintf("%s: %d of %d objects, %s read, %d were cached",
-		t.State, t.Objects, t.Listed.Objects, size(t.Bytes), t.Cached)
+		state, t.Objects, t.Listed.Objects, size(t.Bytes), t.Cached)
 	if t.Refused > 0 {
 		line += fmt.Sprintf(", %d must not be cached", t.Refused)
 	}

@@ -109,7 +109,8 @@ func TestWatchCommandSignsWithAnAccessKey(t *testing.T) {
 func TestCheckAndTryAcceptABucketWithEvents(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "rookery.yaml")
 	text := `buckets: [{name: photos, events: true, anonymous_lists: true,
-  s3: {bucket: photos, region: us-east-1, endpoint: "http://127.0.0.1:1", access_key: key, secret_key: secret}, auth: {enabled: false}}]`
+  s3: {bucket: photos, region: us-east-1, endpoint: "http://127.0.0.1:1", access_key: key, secret_key: secret}, auth: {enabled: false},
+  cache: {ttl: 1h}}]`
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}

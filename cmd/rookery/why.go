@@ -88,7 +88,7 @@ func causeLine(w io.Writer, bucket string, row admin.CauseRow) {
 func causesText(total *admin.SavingsRow) string {
 	var out strings.Builder
 	if total.Confirmed > 0 {
-		fmt.Fprintf(&out, "\nS3 confirmed %d reads of cached objects (%.1f %%). "+
+		fmt.Fprintf(&out, "\n%d reads of cached objects were revalidated at S3 (%.1f %%). "+
 			"They waited for a request, so HITS leaves them out.\n",
 			total.Confirmed, 100*float64(total.Confirmed)/float64(total.Requests.Objects()))
 	}
@@ -104,7 +104,7 @@ func causesText(total *admin.SavingsRow) string {
 	return out.String()
 }
 
-// expiredRequests returns how many requests have found an object unchanged after its lifetime.
+// expiredRequests returns how many requests have found an object unchanged after its TTL.
 func expiredRequests(total *admin.SavingsRow) (n uint64) {
 	if total.Causes == nil {
 		return 0

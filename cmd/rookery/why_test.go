@@ -26,11 +26,11 @@ func TestSavingsExplainTheRestOfTheBill(t *testing.T) {
 	})
 	for flags, wanted := range map[string][]string{
 		"": {
-			"total 200 0.0 %", "S3 confirmed 199 reads of cached objects (99.5 %)",
-			`The largest cause of requests to S3 is "confirmed because of its own header": 199 requests, which cost 199.00.`,
+			"total 200 0.0 %", "199 reads of cached objects were revalidated at S3 (99.5 %)",
+			`The largest cause of requests to S3 is "revalidated because of its own header": 199 requests, which cost 199.00.`,
 		},
 		"--why": {
-			"b confirmed because of its own header 199 0 B 199.00", "an older release has counted it 30 0 B 30.00",
+			"b revalidated because of its own header 199 0 B 199.00", "an older release has counted it 30 0 B 30.00",
 			"total 230 0 B 230.00", `under "\x1b[2J/"`, "override.fresh: 24h", "What it gives up: ",
 		},
 	} {

@@ -1,5 +1,5 @@
 # The configuration of every node of docker-compose.cluster.yml. Running nodes apply most changes at
-# once; docs/reference/configuration.md lists the keys that need a restart. A node is named after its container.
+# once; docs/reference/configuration.md lists the settings that need a restart. A node is named after its container.
 server:
   port: 8080
   trusted_proxies: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16] # HAProxy, in Docker's networks
@@ -28,6 +28,6 @@ buckets:
       path_style: true
       access_key: ${S3_ACCESS_KEY}
       secret_key: ${S3_SECRET_KEY}
-    # Readers may see a change at S3 an hour late. Without the next line, S3 confirms each read of an S3 client.
-    cache: {freshness: {default: 1h}}
+    # Readers may see a change at S3 an hour late. With {profile: strict} instead, each read is revalidated.
+    cache: {ttl: 1h}
     auth: {enabled: false} # everybody who reaches HAProxy may read. Before you open its port, see docs/guide/access.md

@@ -75,7 +75,7 @@ func TestRealRegistryHasTheTutorialsRelease(t *testing.T) {
 	testkit.Must(t, err)
 	tag, err := before.version()
 	testkit.Must(t, err)
-	tutorial, err := manual.Read("../../docs/start/kubernetes.md")
+	tutorial, err := manual.Read("../../docs/guide/kubernetes.md")
 	testkit.Must(t, err)
 	commands := strings.ReplaceAll(strings.Join(tutorial.Commands()[:2], "\n"), "registry.example.com", host+"/team")
 

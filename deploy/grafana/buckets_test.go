@@ -12,7 +12,7 @@ import (
 
 // A metric without the label would have no data for a selected bucket, and one with it must not show all buckets.
 func TestExactlyTheMetricsWithABucketAreLimited(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/metrics.md")
+	manual, err := os.ReadFile("../../docs/reference/metrics.md")
 	testkit.Must(t, err)
 	for _, d := range []dashboard{costs(), reads(), s3()} {
 		for _, p := range d.panels {

@@ -110,7 +110,7 @@ func servicePanels() []panel {
 		},
 		{
 			kind: graph, title: "Nodes that do not follow a bucket", width: 24, unit: plain,
-			about:   "For buckets with the profile followed. S3 confirms each read through these nodes.",
+			about:   "For buckets with the profile followed. These nodes revalidate each read.",
 			queries: []query{levelOf(`sum by (bucket) (1 - rookery_bucket_followed{node})`, "bucket {{bucket}}")},
 		},
 	}

@@ -71,8 +71,8 @@ func readGraphs() []panel {
 		},
 		{
 			kind: graph, title: "Hit ratio by bucket", width: 12, unit: percent,
-			about: "A falling line means new objects, too little disk, or short lifetimes of objects. " +
-				"S3 clients get no hits in a bucket without a chosen lifetime.",
+			about: "A falling line means new objects, too little disk, or short TTLs. " +
+				"A bucket without a TTL has no hits.",
 			queries: []query{{hits(" by (bucket)", "$__rate_interval"), "{{bucket}}"}},
 		},
 		{

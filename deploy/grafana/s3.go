@@ -53,7 +53,7 @@ func s3Graphs() []panel {
 		{
 			kind: graph, title: "Refused requests of the nodes", width: fullWidth, unit: perSecond,
 			about: "bad_credentials: a node's key, token, region or clock is wrong. " +
-				"denied: it lacks a right, or the object is missing and the node may not list the bucket.",
+				"denied: it lacks a permission, or the object is missing and the node may not list the bucket.",
 			queries: []query{{
 				`topk(10, sum by (bucket, outcome) ` +
 					`(rate(rookery_origin_access_total{node,outcome!="allowed"}[$__rate_interval])))`,

@@ -66,7 +66,7 @@ func costs() dashboard {
 			},
 			{
 				kind: stat, title: "S3 alone", width: 5, unit: money,
-				about:   "What the same reads and lists would have cost without the cluster.",
+				about:   "What the same reads and listings would have cost without the cluster.",
 				queries: []query{{sum(s3Alone("$__range")), perCurrency}},
 			},
 			{
@@ -127,7 +127,7 @@ func causes() []panel {
 		{
 			kind: ranked, title: "Paid to S3, by cause", width: 12, unit: money,
 			about: "What the requests to S3 and their bytes have cost. " +
-				"rookery savings --why names the folders, and the settings that would save it.",
+				"rookery savings --why names the prefixes, and the settings that would save it.",
 			queries: []query{{
 				"topk(15, sum by (bucket, cause, currency) (\n" + strings.Join(products, "\nor ") + "\n))",
 				"{{bucket}}: {{cause}}, {{currency}}",
@@ -166,7 +166,7 @@ func prices() []panel {
 			about: "From prices in the configuration. What costs 0 counts as free.",
 			queries: []query{
 				price(savings.ItemGet, "1e6", "a million GETs, {{currency}}"),
-				price(savings.ItemList, "1e6", "a million lists, {{currency}}"),
+				price(savings.ItemList, "1e6", "a million listings, {{currency}}"),
 				price(savings.ItemNode, "3600", "a node's hour, {{currency}}"),
 			},
 		},

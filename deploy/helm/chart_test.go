@@ -137,14 +137,14 @@ func TestChartRestartsPodsOnlyIfNeeded(t *testing.T) {
 	}
 	before := pods()
 	for value, restarts := range map[string]bool{
-		`config.buckets=[{"name": "other", "s3": {"bucket": "other"}, "auth": {"enabled": false}}]`: false,
-		`config.log={"level": "debug", "access_filter": {"statuses": ["5xx"]}}`:                     false,
-		`config.server={"rate_limits": {"total": {"requests_per_second": 5}}}`:                      false,
-		`config.cache={"freshness": {"default": "2h"}}`:                                             false,
-		`config.log={"format": "json"}`:                                                             true,
-		`config.cluster={"lease": "6s"}`:                                                            true,
-		`config.cache={"finish_abandoned": 0}`:                                                      true,
-		`config.observability={"tracing": {"enabled": true, "endpoint": "http://traces:4318"}}`:     true,
+		`config.buckets=[{"name": "other", "s3": {"bucket": "other"}, "auth": {"enabled": false}, "cache": {"ttl": "1h"}}]`: false,
+		`config.log={"level": "debug", "access_filter": {"statuses": ["5xx"]}}`:                                             false,
+		`config.server={"rate_limits": {"total": {"requests_per_second": 5}}}`:                                              false,
+		`config.cache={"freshness": {"default": "2h"}}`:                                                                     false,
+		`config.log={"format": "json"}`:                                                                                     true,
+		`config.cluster={"lease": "6s"}`:                                                                                    true,
+		`config.cache={"finish_abandoned": 0}`:                                                                              true,
+		`config.observability={"tracing": {"enabled": true, "endpoint": "http://traces:4318"}}`:                             true,
 	} {
 		if got := pods(value) != before; got != restarts {
 			t.Errorf("%s: restarts %v, want %v", value, got, restarts)

@@ -12,7 +12,7 @@ import (
 // Helm sorts keys, which puts auth before the rules that narrow a public bucket, and buckets before server.
 func TestNoCutOpensTheChartsConfiguration(t *testing.T) {
 	const buckets = `config.buckets=[{"name": "office", "auth": {"enabled": false}, "s3": {"bucket": "a", "prefix": "a&b<c/"},
-		"ip_filter": {"allowlist": ["10.0.0.0/8"]}, "max_concurrent_requests": 1000000}]`
+		"ip_filter": {"allowlist": ["10.0.0.0/8"]}, "max_concurrent_requests": 1000000, "cache": {"ttl": "1h"}}]`
 	text, err := render(t, secret, buckets, `config.server.trusted_proxies=["10.0.0.1"]`)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, text)

@@ -28,7 +28,7 @@ var manifests = []struct {
 
 // bucket is the least that the chart needs beside a Secret.
 const bucket = `config.buckets=[{"name": "products", "s3": {"bucket": "acme-products", "region": "eu-central-1"}, ` +
-	`"auth": {"enabled": false}}]`
+	`"auth": {"enabled": false}, "cache": {"profile": "strict"}}]`
 
 // render returns the chart's manifests, or the error's text.
 func render(t *testing.T, values ...string) (string, error) {

@@ -94,7 +94,7 @@ func TestChartWarnsIfRecoveryCanLeaveTwoCouncils(t *testing.T) {
 	}
 }
 
-func TestChartNamesTheBucketsWithoutALifetime(t *testing.T) {
+func TestChartNamesTheBucketsWithoutATTL(t *testing.T) {
 	withCache := func(cache string) string {
 		return `config.buckets=[{"name": "a", "s3": {"bucket": "a"}}, {"name": "b", "s3": {"bucket": "b"}, "cache": ` + cache + `}]`
 	}
@@ -103,10 +103,12 @@ func TestChartNamesTheBucketsWithoutALifetime(t *testing.T) {
 		withCache(`{"freshness": {"max_size": "1GiB"}}`):          "a, b",
 		withCache(`{"freshness": {"default": "1h"}}`):             "a",
 		withCache(`{"freshness": {"override": {"fresh": "1h"}}}`): "a",
+		withCache(`{"ttl": "1h"}`):                                "a",
+		`config.cache.ttl="1h"`:                                   "",
 		withCache(`{"profile": "lakehouse"}`):                     "a",
 		`config.cache.freshness.default="1h"`:                     "",
 	} {
-		if got := strings.Join(matches(`S3 client in these buckets: (.*?)\.`, notes(t, value)), ""); got != want {
+		if got := strings.Join(matches(`revalidated at S3 in these buckets: (.*?)\.`, notes(t, value)), ""); got != want {
 			t.Errorf("%s: the notes name %q, want %q", value, got, want)
 		}
 	}

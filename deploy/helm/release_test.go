@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-const videoBucket = `config.buckets=[{"name": "films", "s3": {"bucket": "films"}, "auth": {"enabled": false}, "video": {"enabled": true}}]`
+const videoBucket = `config.buckets=[{"name": "films", "s3": {"bucket": "films"}, "auth": {"enabled": false}, ` +
+	`"cache": {"ttl": "1h"}, "video": {"enabled": true}}]`
 
 var digestA, digestB = "sha256:" + strings.Repeat("a", 64), "sha256:" + strings.Repeat("b", 64)
 

@@ -12,7 +12,8 @@ import (
 const (
 	sessionsOn    = "sessions.enabled=true"
 	trainers      = `"jwt": {"claims": [{"claim": "sub", "operator": "equals", "value": "trainer"}]}`
-	sessionBucket = `config.buckets=[{"name": "ml", "s3": {"bucket": "ml"}, "auth": {"enabled": true, "sessions": true, ` + trainers + `}}]`
+	sessionBucket = `config.buckets=[{"name": "ml", "s3": {"bucket": "ml"}, "cache": {"ttl": "1h"}, ` +
+		`"auth": {"enabled": true, "sessions": true, ` + trainers + `}}]`
 )
 
 // One value makes the cluster the issuer, and gives the nodes the files with which they fetch its keys.
@@ -55,8 +56,8 @@ func TestChartKeepsOwnIssuersAndSessionKeys(t *testing.T) {
 func TestChartGivesTokensOnlyToBucketsThatOptIn(t *testing.T) {
 	const key = `"enabled": true, "sigv4": {"keys": [{"access_key": "ACCOUNTS", "secret_key": "a-secret-of-16-bytes"}]}`
 	cases := []struct {
-		auth          string
-		usual, optsIn bool // whether it accepts tokens
+		auth        string
+		all, optsIn bool // whether it accepts tokens without optIn, and with it
 	}{
 		{key, true, false},
 		{key + `, "sessions": false`, true, false},
@@ -71,13 +72,18 @@ func TestChartGivesTokensOnlyToBucketsThatOptIn(t *testing.T) {
 	for i, c := range cases {
 		buckets += fmt.Sprintf(`, {"name": "b-%d", "s3": {"bucket": "b-%[1]d"}, "auth": {%s}}`, i, c.auth)
 	}
-	values := []string{sessionsOn, buckets + "]", `config.jwt.claims=[{"claim": "sub", "operator": "exists"}]`}
-	usual, _ := configured(t, values...)
-	optIn, _ := configured(t, append(values, "sessions.optIn=true")...)
-	for i, c := range cases {
-		got, gotOptIn := usual.Buckets[i+1].Auth.JWT.Enabled, optIn.Buckets[i+1].Auth.JWT.Enabled
-		if got != c.usual || gotOptIn != c.optsIn {
-			t.Errorf("%s: got tokens %t, and %t with optIn, want %t and %t", c.auth, got, gotOptIn, c.usual, c.optsIn)
+	values := []string{sessionsOn, buckets + "]", `config.jwt.claims=[{"claim": "sub", "operator": "exists"}]`, `config.cache.ttl="1h"`}
+	// null removes the default, as an upgrade with --reuse-values from a chart without the key does.
+	for _, value := range []string{sessionsOn, "sessions.optIn=null", "sessions.optIn=false"} {
+		cfg, _ := configured(t, append(values, value)...)
+		for i, c := range cases {
+			want := c.optsIn
+			if value == "sessions.optIn=false" {
+				want = c.all
+			}
+			if got := cfg.Buckets[i+1].Auth.JWT.Enabled; got != want {
+				t.Errorf("%s, %s: got tokens %t, want %t", value, c.auth, got, want)
+			}
 		}
 	}
 }

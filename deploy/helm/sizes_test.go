@@ -63,7 +63,7 @@ func TestChartAcceptsSizesThatFit(t *testing.T) {
 
 func TestChartMakesRoomForWorkers(t *testing.T) {
 	with := func(keys string) string {
-		return `config.buckets=[{"name":"b","s3":{"bucket":"b"},"auth":{"enabled":false},` + keys + `}]`
+		return `config.buckets=[{"name":"b","s3":{"bucket":"b"},"auth":{"enabled":false},"cache":{"ttl":"1h"},` + keys + `}]`
 	}
 	images, vips := with(`"images":{"enabled":true,"allow":"any"}`), with(`"images":{"enabled":true,"allow":"any","engine":"vips"}`)
 	for values, want := range map[string]struct {

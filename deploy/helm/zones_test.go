@@ -146,7 +146,8 @@ dependencies:
 `,
 		"values.yaml": `
 global: {team: shop}
-images: {enabled: true, existingSecret: s, config: &config {buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]},
+images: {enabled: true, existingSecret: s, config: &config {buckets: [{name: b, s3: {bucket: b},
+  auth: {enabled: false}, cache: {ttl: 1h}}]},
   monitoring: {rules: true, dashboards: true}}
 tables: {enabled: true, existingSecret: s, config: *config, fullnameOverride: tables, zones: [a]}
 unused: {enabled: false}

@@ -16,7 +16,7 @@ server:
   port: 8080
 admin:
   port: 9080
-  # token: ${ADMIN_TOKEN}   # for "rookery status", purges and the web page. Set it in /etc/rookery/environment
+  # token: ${ADMIN_TOKEN}   # for "rookery status", purges and the web UI. Set it in /etc/rookery/environment
 # cluster:                # for several machines; the same on each
 #   join: [10.0.0.1:7946, 10.0.0.2:7946, 10.0.0.3:7946]
 #   gossip_key: ${GOSSIP_KEY}
@@ -29,6 +29,8 @@ buckets:
     s3:
       bucket:             # 1. the name of your S3 bucket
       region: us-east-1   # 2. its region. For an S3 outside AWS replace this line: endpoint: https://s3.example.com
+    cache:
+      profile: strict     # each read is revalidated. With ttl: 1h instead, readers may see a change at S3 an hour late
     auth:                 # clients sign with this key. To let everybody read, say instead: auth: {enabled: false}
       enabled: true
       sigv4: {keys: [{access_key: rookery-client, secret_key: "${CLIENT_SECRET}"}]}

@@ -31,6 +31,6 @@ buckets:
     s3:
       bucket: ${BUCKET:-acme-products}
       region: ${AWS_REGION:-us-east-1}
-    # S3 confirms each read of an S3 client. With the next line it does not, and readers may see a change an hour late.
-    # cache: {freshness: {default: 1h}}
+    # Each read is revalidated at S3. With {ttl: 1h} instead it is not, and readers may see a change an hour late.
+    cache: {profile: strict}
     auth: {enabled: false} # everybody on this machine may read. Before you change server.address, see docs/guide/access.md

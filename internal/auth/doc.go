@@ -20,4 +20,22 @@
 //
 // Unless a request has LiteralNames, conditions, policy servers and the policies of forms must allow its name both as
 // it is spelled and as a store that takes keys for paths reads it. Signatures are verified only for the first.
+//
+// # Sessions
+//
+// A session has the scheme "session", because "sigv4" would bypass the conditions on claims. Code that looks at a
+// scheme must use one of these:
+//
+//   - Identity.SchemeOfRights decides permissions, rates and the input of a policy server. A session counts as its
+//     token.
+//   - Identity.ApprovesQuery decides whether a signature allows parameters, such as any size of an image or an old
+//     version. A session counts as its token.
+//   - Identity.SignsQuery and isSigV4 decide what a signature covers, and when it expires. A session counts as an
+//     access key.
+//   - IsLink decides whether the client holds only a link. Never decide that by its header fields. A session counts as
+//     an access key.
+//
+// A session's token appears in presigned URLs, where strangers can see it. The token therefore does not reveal the
+// claims, and is useless without the secret key. A client cannot exchange it for a new session, so it cannot prolong
+// its own session.
 package auth

@@ -7,7 +7,10 @@ import (
 	"rookery/internal/auth/authn"
 )
 
-var anonymous = new(Identity)
+var (
+	anonymous = new(Identity)
+	openGuard = &Guard{open: true} // stands in for a nil Guard
+)
 
 // Scheme is a way to authenticate requests. Safe for concurrent use.
 type Scheme interface {
@@ -61,8 +64,8 @@ func (g *Guard) Behind(rule Rule) *Guard {
 // change a bucket, if they have the right to do so.
 func (g *Guard) Authorize(ctx context.Context, r *Request) (*Identity, error) {
 	if g == nil {
-		if r.Action.Changes() {
-			return nil, &Denied{Reason: NoCredentials}
+		if refusal := openGuard.checkScheme(r, anonymous); refusal != nil {
+			return nil, refusal
 		}
 		return anonymous, nil
 	}
@@ -129,6 +132,8 @@ func (g *Guard) checkScheme(r *Request, who *Identity) *Denied {
 	switch {
 	case who.Anonymous() && (!g.open || r.Action.Changes()):
 		return &Denied{Reason: NoCredentials}
+	case who.Anonymous() && r.HasForeignHost:
+		return &Denied{Reason: ForeignHost}
 	case r.Action.Changes() && !g.mayChange(r, who):
 		return &Denied{Reason: NoRight, Who: who}
 	}

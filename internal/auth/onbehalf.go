@@ -1,10 +1,14 @@
 package auth
 
-import "context"
+import (
+	"context"
+	"sync"
+)
 
-// OnBehalfOf returns a guard for the requests that the node makes in order to answer outer. Its schemes verify the
-// credentials of outer, for the action of each such request. Its rules see that request itself. It accepts no signed
-// URL, which is for one object only. outer must not change while the guard is in use.
+// OnBehalfOf returns a guard for the further names of outer, or for the requests that the node makes in order to answer
+// it. The guard's schemes verify the credentials of outer, once for each action. Its rules see each further request
+// itself. It accepts no signed URL, which is for one object only. The guard does not notice that verified credentials
+// expire, so it must not serve a stream. outer must not change while the guard is in use.
 func (g *Guard) OnBehalfOf(outer *Request) *Guard {
 	if g == nil {
 		return nil
@@ -12,7 +16,7 @@ func (g *Guard) OnBehalfOf(outer *Request) *Guard {
 	inner := *g
 	inner.schemes = make([]Scheme, len(g.schemes))
 	for i, s := range g.schemes {
-		inner.schemes[i] = outerScheme{s, outer}
+		inner.schemes[i] = &outerScheme{scheme: s, outer: outer}
 	}
 	return &inner
 }
@@ -21,10 +25,20 @@ func (g *Guard) OnBehalfOf(outer *Request) *Guard {
 type outerScheme struct {
 	scheme Scheme
 	outer  *Request
+	// verified maps an Action to the *Identity that scheme has returned for it, which may be nil. A key may lack the
+	// right to one action, so a result holds for no other.
+	verified sync.Map
 }
 
-func (s outerScheme) Identify(ctx context.Context, r *Request) (*Identity, error) {
+func (s *outerScheme) Identify(ctx context.Context, r *Request) (*Identity, error) {
+	if who, ok := s.verified.Load(r.Action); ok {
+		return who.(*Identity), nil
+	}
 	outer := *s.outer
 	outer.Action, outer.Name = r.Action, "" // no URL is signed for this name
-	return s.scheme.Identify(ctx, &outer)
+	who, err := s.scheme.Identify(ctx, &outer)
+	if err == nil {
+		s.verified.Store(r.Action, who)
+	}
+	return who, err
 }

@@ -48,6 +48,7 @@ const (
 	TwoCredentials = authn.TwoCredentials
 	Undecided      = authn.Undecided
 	NoRight        = authn.NoRight
+	ForeignHost    = authn.ForeignHost
 )
 
 // The values of Told.

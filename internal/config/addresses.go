@@ -23,6 +23,21 @@ func (f *IPFilter) keys() keys {
 
 func (f *IPFilter) isSet() bool { return len(f.Allow)+len(f.Block) > 0 }
 
+// checksAddresses reports whether a rule may admit a request because of its address or its proxy.
+func (c *Config) checksAddresses() bool {
+	hasExpression := func(h RequestHook) bool { return h.When+h.Rewrite+h.Redirect+h.IfMissing+h.Transform != "" }
+	inBucket := func(b Bucket) bool {
+		return b.IPFilter.isSet() || slices.ContainsFunc(b.Hooks.Request, hasExpression) || b.OPA != nil
+	}
+	return c.Server.IPFilter.isSet() || c.Server.ClientCertHeader || slices.ContainsFunc(c.Buckets, inBucket)
+}
+
+// hasProxiesOf reports whether s finds the same client's address in a request as other does.
+func (s *Server) hasProxiesOf(other *Server) bool {
+	areSame := func(a, b []netip.Prefix) bool { return len(union(a, b)) == len(a) && len(union(b, a)) == len(b) }
+	return areSame(s.TrustedProxies, other.TrustedProxies) && areSame(s.ProxyProtocol, other.ProxyProtocol)
+}
+
 // keyUse is a key in one section of the file.
 type keyUse struct {
 	in  *section

@@ -12,6 +12,7 @@ server:
   trusted_proxies: [10.0.0.0/8, "::1"]
   proxy_protocol: [172.16.0.0/12]
   ip_filter: {allowlist: ["::ffff:192.0.2.0/120", 198.51.100.7], blocklist: ["2001:db8::/32"]}
+cache: {ttl: 1h}
 buckets:
 - {name: b, s3: {bucket: o}, ip_filter: {allowlist: [], blocklist: [0.0.0.0/0]}, auth: {enabled: false}}
 `

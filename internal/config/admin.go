@@ -28,10 +28,7 @@ type AdminTLS struct {
 func (a *Admin) Listen() string { return net.JoinHostPort(a.Address, strconv.Itoa(a.Port)) }
 
 // Exposed reports whether other machines may reach the listener.
-func (a *Admin) Exposed() bool {
-	ip := net.ParseIP(a.Address)
-	return ip == nil && a.Address != "localhost" || ip != nil && !ip.IsLoopback()
-}
+func (a *Admin) Exposed() bool { return !isLoopback(a.Address) }
 
 func (a *Admin) keys() keys {
 	token := key("token", secret(&a.Token, inHeader).live(), "${ADMIN_TOKEN}",

@@ -56,7 +56,7 @@ func (a *AuditLog) keys() keys {
 	return keys{
 		key("enabled", boolean(&a.Enabled, false).after(off), "true", "Required in an `audit_log` section"),
 		key("outputs", a.outputs(), "[file, stderr]",
-			"[Where](../features/audit.md#outputs) entries are written"),
+			"[Where](../features/protect.md#outputs) entries are written"),
 		nested("file", part(a.File.keys()).shownIf(func() bool { return a.File.Path != "" })),
 		nested("syslog", part(a.Syslog.keys(), a.Syslog.check).shownIf(func() bool { return a.Syslog.Address != "" })),
 		nested("s3_export", part(a.S3.keys(), a.S3.check).shownIf(func() bool { return a.S3.Bucket != "" })),
@@ -66,7 +66,8 @@ func (a *AuditLog) keys() keys {
 func (f *AuditFile) keys() keys {
 	return keys{
 		key("path", text(&f.Path, filePath, "").as("", "required for `file`"), "/var/log/rookery/audit.log",
-			"Its directory must exist. Only the file's owner can read it"),
+			"Its directory must exist. Only the file's owner can read it. "+
+				"Refused requests go to a second file, whose name adds `.denied`"),
 		key("max_file_size_mb", units(&f.MaxBytes, mib, 50, 1, mostUnits), "100",
 			"MiB at which the file is rotated"),
 		key("max_backup_files", integer(&f.Backups, 5, 10_000), "10", "Rotated files to keep"),
@@ -122,7 +123,7 @@ func (e *AuditS3) keys() keys {
 		key("ca_file", text(&e.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
 			"CAs (PEM) that verify `endpoint`"),
 		key("path_prefix", text(&e.Prefix, plainText, ""), "audit/",
-			"Prefix of the objects' names"),
+			"Prefix of the objects' keys"),
 		key("export_interval_seconds", units(&e.Interval, time.Second, 60, 1, 24*3600), "300",
 			"Time between uploads"),
 		key("max_object_size_mb", units(&e.MaxBytes, mib, 1, 1, 64), "8",

@@ -36,7 +36,7 @@ func (c *Challenge) key(initial bool, doc string) keySpec {
 func (c *Challenge) section() value {
 	return part(append(keys{
 		c.key(false,
-			"Without a valid token, `s3` gives 403 and `bearer` gives [401](credentials.md#401-instead-of-403)"),
+			"Without a valid token, `s3` gives 403 and `bearer` gives [401](../guide/access.md#401-instead-of-403)"),
 	}, obsolete("auth")...))
 }
 
@@ -132,7 +132,7 @@ func (k *SigV4Key) keys() keys {
 	return append(keys{
 		key("access_key",
 			text(&k.AccessKey, accessKey, "").must().after(func(*section) { k.Subject = k.AccessKey }), "AKSHOP1",
-			"A client's key for [signatures](../guide/access.md#signatures): 3–128 letters, digits and `._+@-`"),
+			"A client's key for [signatures](../guide/access.md#access-keys-sigv4): 3–128 letters, digits and `._+@-`"),
 		key("subject", text(&k.Subject, plainText, "").as("", "the access key"), "shop",
 			"The client's name in logs and limits"),
 		key("actions", texts(&k.Actions, action).as("", "`[read, list]`"), "[read, list, write, delete]",

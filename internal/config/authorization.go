@@ -45,7 +45,7 @@ type OpenFGA struct {
 func (a *Authorization) section() value {
 	kind := ""
 	own := key("type", choice(&kind, "", oneOf("opa", "openfga")...).must(), "opa",
-		"The kind of [policy server](../features/policy-servers.md)")
+		"The kind of [policy server](../features/protect.md#policy-servers)")
 	opa, openFGA := new(OPA).ownKeys(), new(OpenFGA).ownKeys()
 	return value{
 		field: a, keys: slices.Concat(keys{own}, opa.neededFor("opa"),
@@ -95,12 +95,8 @@ func (all keys) neededFor(kind string) keys {
 func checkOpenFGAUsers(buckets []*section, c *Config) {
 	for i := range c.Buckets {
 		b := &c.Buckets[i]
-		issuers := b.Auth.JWT.Issuers
-		if len(issuers) == 0 {
-			issuers = c.JWT.Issuers
-		}
 		s := buckets[i].section("authorization")
-		if b.OpenFGA != nil && b.Auth.JWT.Enabled && len(issuers) > 1 && !s.has("openfga_user") {
+		if b.OpenFGA != nil && len(c.issuersOf(b)) > 1 && !s.has("openfga_user") {
 			s.fail("openfga_user", "is missing, and the default confuses the users of several issuers: "+
 				`add openfga_user: "user:${iss}/${sub}", or "user:${sub}" if no two issuers use the same sub`)
 		}
@@ -139,7 +135,7 @@ func (p *PolicyServer) failMode(name string) keySpec {
 	}
 	return key(name,
 		choice(&p.FailOpen, false, word[bool]{"closed", false}, word[bool]{"open", true}).after(warn), "closed",
-		"`open` allows reads [while the server fails](../features/policy-servers.md#without-an-answer)")
+		"`open` allows reads [while the server fails](../features/protect.md#when-the-policy-server-is-down)")
 }
 
 func (o *OPA) keys() keys { return append(o.ownKeys(), o.PolicyServer.keys()...) }
@@ -150,7 +146,7 @@ func (o *OPA) ownKeys() keys {
 		key("opa_policy_path", text(&o.PolicyPath, policyPath, "").must(), "authz/allow",
 			"Package and rule, as after `/v1/data/`"),
 		key("opa_path", choice(&o.FullPath, false, word[bool]{"key", false}, word[bool]{"request", true}), "request",
-			"`request` puts the bucket's `path_prefix` before the object's name in `input.path`"),
+			"`request` puts the bucket's `path_prefix` before the object's key in `input.path`"),
 		key("opa_timeout_ms", units(&o.Timeout, time.Millisecond, 100, 1, 60_000), "250",
 			"Time limit per decision"),
 		key("opa_cache_ttl_seconds", units(&o.CacheTTL, time.Second, 60, 0, 24*3600), "0",
@@ -176,7 +172,7 @@ func (f *OpenFGA) ownKeys() keys {
 				"`buckets` for the bucket itself"),
 		key("openfga_object", template(&f.Object, "${type}:${bucket}/${key}",
 			checkOpenFGAObject, "type", "bucket", "key"), `"document:${key}"`,
-			"The [tuple's](../features/policy-servers.md#openfga) object"),
+			"The [tuple's](../features/protect.md#openfga) object"),
 		key("openfga_timeout", duration(&f.Timeout, 100*time.Millisecond, time.Millisecond, time.Minute), "250ms",
 			"Time limit per decision"),
 		key("openfga_cache_ttl", duration(&f.CacheTTL, time.Minute, 0, 24*time.Hour), "0s",

@@ -11,6 +11,7 @@ import (
 // openFGAFile has a bucket with every key of OpenFGA except secrets, and one with the defaults.
 const openFGAFile = `
 node: {name: n}
+cache: {ttl: 1h}
 buckets:
   - name: every
     auth: {enabled: false}
@@ -56,7 +57,7 @@ func TestBadAuthorizationIsRefused(t *testing.T) {
 	const at = "buckets:\n- name: b\n  s3: {bucket: o}\n  authorization: {"
 	const fga = at + "type: openfga, openfga_url: http://h, openfga_store: S, "
 	const name = "want a type, a colon and an id without blanks and further colons"
-	checkRefusals(t, "", []refusal{
+	checkRefusals(t, ttlLine, []refusal{
 		{at + `opa_url: http://h}`, `4:3: buckets[0].authorization.type: is missing`},
 		{at + `type: openfga, openfga_url: http://h}`, `4:3: buckets[0].authorization.openfga_store: is missing`},
 		{at + `type: opa, opa_url: http://h}`, `4:3: buckets[0].authorization.opa_policy_path: is missing`},

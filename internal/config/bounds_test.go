@@ -35,7 +35,8 @@ func TestHugeFilesAreRefused(t *testing.T) {
 		"many keys":       {strings.Repeat("x: y\n", 100_000), "more than 10000 keys in one section"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, _, err := Parse("f", []byte(c.text+"\nbuckets: [{name: b, s3: {bucket: b, anonymous: true}}]\n"), environment())
+			const buckets = "\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]\n"
+			_, _, err := Parse("f", []byte(c.text+buckets), environment())
 			if err == nil || !strings.Contains(err.Error(), c.want) || len(err.Error()) > 200*maxMessageBytes {
 				t.Errorf("%.2000v", err)
 			}
@@ -63,9 +64,9 @@ func deeper() string {
 
 func TestManyAliasesAreAccepted(t *testing.T) {
 	testkit.Slow(t)
-	text := "buckets:\n  - {name: b0, s3: &s3 {bucket: b, anonymous: true, region: r}}\n"
+	text := ttlLine + "buckets:\n  - {name: b0, s3: &s3 {bucket: b, anonymous: true, region: r}, auth: {enabled: false}}\n"
 	for i := range 3000 {
-		text += fmt.Sprintf("  - {name: b%d, s3: *s3}\n", i+1)
+		text += fmt.Sprintf("  - {name: b%d, s3: *s3, auth: {enabled: false}}\n", i+1)
 	}
 	if c := mustParse(t, text, environment()); len(c.Buckets) != 3001 || c.Buckets[3000].S3.Region != "r" {
 		t.Errorf("%d buckets", len(c.Buckets))
@@ -74,7 +75,8 @@ func TestManyAliasesAreAccepted(t *testing.T) {
 
 // Editors on Windows save UTF-16, byte order marks and \r\n. Non-breaking spaces come from web pages.
 func TestFilesOfWindowsEditors(t *testing.T) {
-	const text = "node: {data_dir: /é}\r\nbuckets: [{name: b, s3: {bucket: b, anonymous: true}}]\r\n"
+	const text = "node: {data_dir: /é}\r\ncache: {ttl: 1h}\r\n" +
+		"buckets: [{name: b, s3: {bucket: b, anonymous: true}, auth: {enabled: false}}]\r\n"
 	for name, order := range map[string]binary.AppendByteOrder{"little endian": binary.LittleEndian, "big endian": binary.BigEndian} {
 		var saved []byte
 		for _, unit := range utf16.Encode([]rune("\ufeff" + text)) {

@@ -34,8 +34,10 @@ type Bucket struct {
 	StaleWithoutLease     bool
 	TagHeaders            []string // in canonical form
 	TrustCDN              bool
+	TrustPublic           bool
 	AnonymousLists        bool
 	AnonymousVersions     bool
+	TokenVersions         bool
 	Lists                 time.Duration // 0: lists are not cached
 	ClientCacheControl    bool
 	MaxConcurrentRequests int        // 0: as many as the server's
@@ -129,11 +131,17 @@ func (b *Bucket) keys(c *Config) keys {
 		key("plus_is_space", boolean(&b.PlusIsSpace, false), "true",
 			"Read `+` in paths and copy sources as a space, as AWS does"),
 		key("trust_cdn", boolean(&b.TrustCDN, false).shownIf(func() bool { return b.TrustCDN }), "true",
-			"Let [a CDN](caches-in-front.md) store responses to requests with `Authorization`"),
+			"Let [a CDN](../guide/proxies.md#a-cdn-or-another-cache-in-front) store responses to requests with `Authorization`. "+
+				"It includes `trust_public`"),
+		key("trust_public", boolean(&b.TrustPublic, false).shownIf(func() bool { return b.TrustPublic }), "true",
+			"Let [caches in front](../guide/proxies.md#a-cdn-or-another-cache-in-front) give everybody a private object whose `Cache-Control` says "+
+				"`public`"),
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
 			"Anonymous clients may list a public bucket"),
 		key("anonymous_versions", boolean(&b.AnonymousVersions, false), "true",
 			"Anonymous clients may read [old versions](../guide/access.md#old-versions), tags and attributes"),
+		key("token_versions", boolean(&b.TokenVersions, false).shownIf(func() bool { return b.TokenVersions }), "true",
+			"Clients with a JWT, its session or a certificate may use [old versions](../guide/access.md#old-versions)"),
 		nested("huggingface", optional(&b.HuggingFace, (*HuggingFace).keys, (*HuggingFace).check)),
 		nested("s3",
 			part(b.S3.keys(), b.checkS3, func(s *section) { b.S3.checkRouting(s, &c.Node) }).shownIf(b.isOfS3)),
@@ -144,12 +152,12 @@ func (b *Bucket) keys(c *Config) keys {
 			"Accept changes from [authorised clients](../guide/writes.md#who-may-write)"),
 		key("passthrough",
 			choice(&b.Passthrough, 0, word[int]{"none", 0}, word[int]{"list", 1}, word[int]{"all", 2}), "list",
-			"[Other requests](write-requests.md#other-requests) to forward uncached. "+
+			"[Other requests](../guide/writes.md#other-requests) to forward uncached. "+
 				"`list` is ListObjectVersions and ListMultipartUploads"),
 		key("index_document",
 			text(&b.IndexDocument, matching("name", func(name string) bool { return !strings.Contains(name, "/") },
-				"%q: want a name without a slash: it is looked for in each folder"), ""), "index.html",
-			"A [website's](../guide/clients.md#websites) page for a folder"),
+				"%q: want a name without a slash: it is looked for under each prefix"), ""), "index.html",
+			"A [website's](../guide/clients.md#websites) page for a path that ends with a slash"),
 		key("error_document", text(&b.ErrorDocument, plainText, ""), "errors/404.html",
 			"A website's page for 404 and 403"),
 		nested("cors", list(&b.CORS, (*CORSRule).keys, (*CORSRule).check)),
@@ -159,7 +167,7 @@ func (b *Bucket) keys(c *Config) keys {
 			}
 		}), "true", "Use S3's [CORS](#cors) rules instead of `cors`"),
 		key("max_concurrent_requests", integer(&b.MaxConcurrentRequests, 0,
-			mostPerSecond).as("", "as many as `server.max_concurrent_requests`"), "100",
+			mostPerSecond).as("", "`server.max_concurrent_requests`"), "100",
 			"Further requests to the bucket get 503"),
 		nested("rate_limits", part(b.RateLimits.keys())),
 		nested("uploads", part(b.Uploads.keys("to the bucket", 0))),
@@ -191,6 +199,8 @@ func (b *Bucket) check(s *section) {
 		b.checkMirror(s)
 		return
 	}
+	b.checkFreshnessStated(s)
+	b.checkFailoverStated(s)
 	b.checkEvery(s)
 	b.warnDirectoryName(s)
 	b.warnSpecialSigning(s)
@@ -237,10 +247,14 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 		).after(b.applyProfile),
 			"lakehouse",
 			"A [named set](../guide/freshness.md#profiles) of freshness settings"),
+		ttlKey(&b.Freshness, "that of `cache`", "Replaces `cache.ttl` and `cache.freshness.default` for the bucket"),
 		key("freshness", freshness.shownIf(b.isOfS3), "", ""),
+		key("ttl_seconds", moved(".freshness.default",
+			units(&b.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))).
+			after(func(*section) { useDefault(&b.Freshness) }), "600", ""),
 		nested("rules", list((*[]object.FreshnessRule)(&b.Rules), b.ruleKeys)),
 		key("tiers", tiers(&b.Tiers, func() bool { return c.Cache.Redis != nil }), "[memory]",
-			"[Where](../features/tiers.md) objects and variants are cached"),
+			"[Where](../features/redis.md#choose-a-buckets-tiers) objects and variants are cached"),
 		nested("reserves",
 			list(&b.Reserves, (*Reserve).keys, func(r *Reserve, s *section) { b.checkReserve(c, r, s) })),
 		key("stale_without_lease", boolean(&b.StaleWithoutLease, false), "true",
@@ -248,9 +262,9 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 		key("tag_header", b.tagHeaders(), "[x-amz-meta-tags]",
 			"S3's headers with up to 1,024 cache tags, separated by commas or spaces. `[]` turns tags off"),
 		key("client_cache_control", boolean(&b.ClientCacheControl, false), "true",
-			"Honour [Cache-Control in requests](http.md#cache-control-in-requests)"),
+			"Honour [Cache-Control in requests](limits.md#cache-control-in-requests)"),
 		key("lists", duration(&b.Lists, 0, 0, longestLists), "5s",
-			"TTL of [listings](../guide/freshness.md#cached-lists). "+
+			"TTL of [listings](../guide/freshness.md#cached-listings). "+
 				"`check` warns above `5m`, with `exclusive` above `1h`"),
 		key("on_write", onWrite(&b.OnWrite), "lazy",
 			"[Cache uploads](../guide/writes.md#cache-uploads-at-once) of up to 16 MiB"),
@@ -263,9 +277,6 @@ func (b *Bucket) cacheKeys(c *Config) keys {
 		key("identity", text(&b.Identity, named, "").as("", "from `s3.endpoint` and `s3.bucket`"), "products-2026",
 			"Namespace of the cached objects. Set it to share the cache between endpoints of one S3 bucket, or "+
 				"keep it when the endpoint moves"),
-		key("ttl_seconds", moved(".freshness.default",
-			units(&b.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))).
-			after(func(*section) { b.Freshness.HasDefault = true }), "600", ""),
 	}, obsolete("buckets.cache")...)
 }
 
@@ -275,7 +286,8 @@ func (b *Bucket) ruleKeys(r *object.FreshnessRule) keys {
 	freshness.reset = func() { r.Freshness = b.Freshness }
 	return keys{
 		key("match", text(&r.Match, plainText, "").must(), `"*.m3u8"`,
-			"Name pattern. The first matching rule's [`freshness`](#cachefreshness) overrides the bucket's"),
+			"Key pattern. The first matching rule's `ttl` and [`freshness`](#cachefreshness) override the bucket's"),
+		ttlKey(&r.Freshness, "the bucket's", "Replaces the bucket's `ttl` and `freshness.default` for these keys"),
 		key("freshness", freshness, "", ""),
 	}
 }

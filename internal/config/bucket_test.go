@@ -3,7 +3,7 @@ package config
 import "testing"
 
 func TestBadBucketsAreRefused(t *testing.T) {
-	checkRefusals(t, "", []refusal{
+	checkRefusals(t, ttlLine, []refusal{
 		{`buckets:`, `1:1: buckets: want at least one`},
 		{`buckets: []`, `1:1: buckets: want at least one`},
 		{`buckets: {name: b}`, `1:10: buckets: want a list, got a section`},
@@ -62,6 +62,10 @@ func TestBadBucketsAreRefused(t *testing.T) {
 		{
 			`buckets: [{name: b, s3: {bucket: o, access_key: a, secret_key: k, anonymous: true}}]`,
 			`1:78: buckets[0].s3.anonymous: keys and anonymous: true contradict each other`,
+		},
+		{
+			`buckets: [{name: b, s3: {bucket: o--use1-az4--x-s3, anonymous: true}}]`,
+			`1:64: buckets[0].s3.anonymous: a directory bucket needs credentials: remove anonymous`,
 		},
 		{
 			`buckets: [{name: b, s3: {bucket: o, access_key: a, secret_key: ${EMPTY}}}]`,
@@ -191,7 +195,7 @@ func TestBadBucketsAreRefused(t *testing.T) {
 		},
 		{
 			`buckets: [{name: b, s3: {bucket: o}, index_document: a/b.html}]`,
-			`1:54: buckets[0].index_document: "a/b.html": want a name without a slash: it is looked for in each folder`,
+			`1:54: buckets[0].index_document: "a/b.html": want a name without a slash: it is looked for under each prefix`,
 		},
 		{
 			`buckets: [{name: "*", s3: {bucket: o}}]`,
@@ -240,7 +244,7 @@ func TestAPoolSizeThatIsSetCountsBodies(t *testing.T) {
 		", connection_pool_size: 200, connection_pool_counts_bodies: false": false,
 	} {
 		for _, origin := range []string{"s3: {bucket: o", "huggingface: {refresh: 1m"} {
-			text := "buckets: [{name: b, auth: {enabled: false}, " + origin + keys + "}}]"
+			text := "buckets: [{name: b, auth: {enabled: false}, " + origin + keys + "}}]" + ttlLine
 			if got := mustParse(t, text, nil).Buckets[0].S3.CountsBodies; got != want {
 				t.Errorf("%s: got %t, want %t", text, got, want)
 			}

@@ -45,8 +45,11 @@ func (c *Cache) keys(n *Node) keys {
 			"Disk for everything under the data directory"),
 		nested("disks", list(&c.Disks, (*Disk).keys, c.checkDisk)),
 		key("finish_abandoned", size(&c.FinishAbandonedBytes, 8*mib, 0, math.MaxInt64), "0",
-			"A fetch whose readers pause or leave finishes if at most this much remains. Otherwise it stores one "+
-				"more MiB, or this much if less. Use `0` if clients request `bytes=N-` and read little"),
+			"If its readers pause or leave, a fetch still finishes if at most this much remains. Otherwise it "+
+				"stops after one more MiB, or after this size if that is smaller. Use `0` if clients request "+
+				"`bytes=N-` and read little"),
+		ttlKey(&c.Freshness, "none", "The longest time for which a cached object is served "+
+			"[without a revalidation](../guide/freshness.md). Without a TTL, each read is revalidated"),
 		nested("freshness", part(freshnessKeys(&c.Freshness)).live()),
 		nested("redis", c.redisSection()),
 	}, obsolete("cache")...)
@@ -59,21 +62,19 @@ var onHeadWords = []word[object.OnHead]{
 func freshnessKeys(f *Freshness) keys {
 	lifetime := func(to *time.Duration, initial time.Duration) value { return duration(to, initial, 0, longest) }
 	return keys{
-		key("default", lifetime(&f.Default, time.Hour).after(func(*section) {
-			if f.Default == 0 {
-				f.StaleWhileRevalidate = 0 // ask S3 each time, unless the next key is set too
-			}
-		}).stated(&f.HasDefault), "10m",
-			"[TTL](../guide/freshness.md#set-lifetimes) if S3 sends none. "+
-				"It applies to S3 clients only if you set it: otherwise S3 confirms each of their reads"),
-		key("stale_while_revalidate", lifetime(&f.StaleWhileRevalidate, time.Minute), "0s",
-			"How long a stale object is served during revalidation, if S3 sends no TTL. `0s` if `default` is `0s`"),
+		key("default", defaultTTL(f), "10m",
+			"TTL if the object's headers give none, by [HTTP's rules](../guide/freshness.md). "+
+				"It excludes `ttl` in the same section, and `0s` is no TTL"),
+		key("stale_while_revalidate",
+			lifetime(&f.StaleWhileRevalidate, time.Minute).stated(&f.HasStaleWhileRevalidate), "0s",
+			"How long a stale object is served during revalidation, if S3 sends no TTL. "+
+				"With `ttl` it applies only if you set it, and without a TTL only if you set it beside a profile"),
 		key("stale_if_error", lifetime(&f.StaleIfError, 24*time.Hour).stated(&f.HasStaleIfError), "1h",
 			"How long a stale object is served while S3 fails, unless Cache-Control says otherwise. "+
-				"It applies to confirmed reads and cached 404s only if you set it"),
-		key("negative", lifetime(&f.NotFound, 0).input().as("", "those of the next two").
+				"With `ttl`, without a TTL and for cached 404s, it applies only if you set it"),
+		key("negative", lifetime(&f.NotFound, 0).input().as("", "see the next two").
 			after(func(*section) { f.Forbidden = f.NotFound }), "1s",
-			"TTL of a 404 or 403"),
+			"TTL of a 404 or 403, if the key has a TTL or the bucket has a profile. `ttl` caps it"),
 		key("negative_404", lifetime(&f.NotFound, 10*time.Second), "1s",
 			"Overrides `negative` for 404"),
 		key("negative_403", lifetime(&f.Forbidden, 10*time.Second), "0s",
@@ -81,10 +82,10 @@ func freshnessKeys(f *Freshness) keys {
 		key("ignore_origin", boolean(&f.IgnoreOrigin, false), "true",
 			"Ignore S3's Cache-Control, CDN-Cache-Control and Expires, even `no-store` and `private`"),
 		key("ignore_lifetimes", boolean(&f.IgnoreLifetimes, false), "true",
-			"As `ignore_origin`, but `no-store` and `private` still apply"),
+			"Like `ignore_origin`, but `no-store` and `private` still apply"),
 		key("on_head", choice(&f.OnHead, object.ConfirmPartial, onHeadWords...), "always",
-			"When [a HEAD](consistency.md#ranges-and-heads) revalidates a fresh object. "+
-				"`partial`: if it is partly cached, or expires soon"),
+			"When [a HEAD](../guide/freshness.md#mixed-versions) revalidates a fresh object. "+
+				"`partial`: if it is partly cached, or expires soon. `never` also exempts ranges"),
 		key("immutable", boolean(&f.Immutable, false), "true",
 			"Neither `on_head` nor a client's `max-age` revalidates a fresh object"),
 		key("no_store", boolean(&f.Unstored, false), "true",
@@ -92,10 +93,54 @@ func freshnessKeys(f *Freshness) keys {
 		key("max_size", size(&f.MaxSize, 0, 0, math.MaxInt64).as("", "no limit"), "10GiB",
 			"Larger objects are not cached"),
 		nested("override",
-			part(windowKeys(&f.Override, "Replaces what S3 says, even `no-cache`, but not `no-store` and `private`",
+			part(windowKeys(&f.Override, "Replaces the TTL in the object's headers, even `no-cache`, but not "+
+				"`no-store` and `private`",
 				"Replaces what S3 says, even `must-revalidate`"))),
 		nested("max", part(windowKeys(&f.Max,
 			"Caps every TTL", "Caps stale serving"))),
+	}
+}
+
+// ttlKey declares the key ttl of the section that holds f's keys. initial is its default in the manual.
+func ttlKey(f *Freshness, initial, doc string) keySpec {
+	v := duration(&f.Default, 0, 0, longest).as("", initial).live().
+		shownIf(func() bool { return f.Basis == object.UpperBound })
+	v.reset = nil // the key default does that
+	if f.Basis != object.UpperBound {
+		v.field = nil // a change of f.Default is one of the key default
+	}
+	return key("ttl", v.after(func(s *section) {
+		f.Basis = object.UpperBound
+		hasOldKey := s.has("ttl_seconds") || s.isSection("memory") && s.section("memory").has("default_ttl_seconds")
+		if hasOldKey || s.section("freshness").has("default") {
+			s.fail("ttl", "this section also has a default TTL: keep ttl for an upper bound, "+
+				"or freshness.default for HTTP's rules")
+		}
+	}), "1h", doc)
+}
+
+// defaultTTL is the value of the key default.
+func defaultTTL(f *Freshness) value {
+	v := duration(&f.Default, time.Hour, 0, longest).as("", "none")
+	v.field = [...]any{&f.Default, &f.Basis}
+	if f.Basis == object.UpperBound { // a change of f.Default is one of the key ttl
+		v.field = [...]any{new(time.Hour), new(object.Unstated)}
+	}
+	v.reset = func() { f.Default, f.Basis = time.Hour, object.Unstated }
+	isShown := func() bool { // a profile's own zero is left out, because the key would mean more
+		if f.Default == 0 {
+			return f.Basis == object.Unstated
+		}
+		return f.Basis == object.Fallback
+	}
+	return v.shownIf(isShown).after(func(*section) { useDefault(f) })
+}
+
+// useDefault completes f after a key has set f.Default as the TTL of objects whose headers give none.
+func useDefault(f *Freshness) {
+	f.Basis = object.Fallback
+	if f.Default == 0 {
+		f.Basis, f.StaleWhileRevalidate = object.Unstated, 0
 	}
 }
 

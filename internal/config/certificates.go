@@ -22,9 +22,9 @@ type Certificates struct {
 func (c *ClientCAs) keys() keys {
 	return keys{
 		key("client_ca", text(&c.ClientCA, filePath, ""), "/tls/clients.crt",
-			"CAs (PEM) that issue [client certificates](../features/certificates.md)"),
+			"CAs (PEM) that issue [client certificates](../features/tls.md#client-certificates-mutual-tls)"),
 		key("client_crl", text(&c.ClientCRL, filePath, ""), "/tls/clients.crl",
-			"The CAs' [revocation lists](../features/certificates.md#revoke-a-certificate), as PEM or DER"),
+			"The CAs' [revocation lists](../features/tls.md#revoke-a-certificate), as PEM or DER"),
 		key("client_hosts", texts(&c.ClientHosts, hostName).as("", "all"), "[internal.example.com]",
 			"Hosts on which the node requests a certificate"),
 	}
@@ -33,9 +33,9 @@ func (c *ClientCAs) keys() keys {
 func (c *Certificates) keys() keys {
 	return keys{
 		key("required", boolean(&c.Required, false), "true",
-			"Require a [certificate](../features/certificates.md) in addition to other credentials"),
+			"Require a [certificate](../features/tls.md#client-certificates-mutual-tls) in addition to other credentials"),
 		key("claims", conditions(&c.Claims, 0), "[{claim: ou, operator: contains, value: render}]",
-			"[Conditions](#conditions) on a [certificate's fields](../features/certificates.md#claims)"),
+			"[Conditions](#conditions) on a [certificate's fields](../features/tls.md#claims)"),
 		key("write_claims", orEmpty(conditions(&c.WriteClaims, 0)), `[{path: "/hosts/${cn}/**"}]`,
 			"Further conditions for writing. Without any, a certificate alone allows no write"),
 		key("delete_claims", orEmpty(conditions(&c.DeleteClaims, 0)), "[{claim: cn, operator: equals, value: janitor}]",
@@ -98,7 +98,7 @@ func (c *Certificates) checkBesideS3(s *section) {
 	case !c.Required:
 		s.fail("certificates", "with s3, clients must sign, so a certificate is never enough: say required: true")
 	case hasPaths(slices.Concat(c.Claims, c.WriteClaims, c.DeleteClaims)):
-		s.fail("certificates", "path: with s3, only S3 decides about names")
+		s.fail("certificates", "path: with s3, only S3 decides about keys")
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 const withClientCA = "tls: {cert: c, key: k, client_ca: ca}"
 
 func fileWithCertificates(server, bucket string) string {
-	return "node: {name: n}\nserver: {" + server + "}\nbuckets: [{name: b, s3: {bucket: b}, " + bucket + "}]"
+	return "node: {name: n}\nserver: {" + server + "}\nbuckets: [{name: b, s3: {bucket: b}, " + bucket + "}]" + ttlLine
 }
 
 func TestKeysOfCertificatesArrive(t *testing.T) {
@@ -61,6 +61,7 @@ func TestMistakesWithCertificates(t *testing.T) {
 
 func TestEveryBucketHidesOneThatRequiresCertificates(t *testing.T) {
 	c := mustParse(t, "node: {name: n}\nserver: {"+withClientCA+`}
+cache: {ttl: 1h}
 buckets:
   - {name: "*", auth: {enabled: false}}
   - {name: b, s3: {bucket: inner}, auth: {enabled: true, public: true, certificates: {required: true}}}`, environment())

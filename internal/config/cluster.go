@@ -71,13 +71,13 @@ func (c *Cluster) keys() keys {
 		key("gossip_key", gossipSecret(&c.GossipKey), "${GOSSIP_KEY}",
 			"Shared secret that protects [traffic between nodes](../guide/access.md#between-nodes)"),
 		key("gossip_key_file", text(&c.GossipKeyFile, filePath, ""), "/keys/gossip",
-			"Reads [changeable keys](../guide/access.md#change-the-gossip-key) from a file instead, one per line"),
+			"Reads [changeable keys](../guide/access.md#rotate-secrets-and-certificates) from a file instead, one per line"),
 		key("label", text(&c.Label, named, ""), "prod",
 			"The cluster's name. Only nodes with the same label can join"),
 	}, c.councilKeys(), keys{
 		key("peer_timeout", duration(&c.PeerTimeout, 3*time.Second, time.Second, time.Minute), "2s",
 			"How long an owner may be silent before the next is asked. "+
-				"An owner that waits for S3 reports that every 250 ms"),
+				"An owner that waits for S3 is not silent"),
 		key("weight", number(&c.Weight, 1, "number that is 0, or from 0.001 to 1000000", isWeight), "8",
 			"The node's relative [share of the objects](../guide/capacity.md#disks-of-different-sizes)"),
 		key("copies", notNegative(&c.Copies, 0.2).as("number from 0 to 0.5", "").after(c.checkCopies), "0.1",
@@ -86,7 +86,7 @@ func (c *Cluster) keys() keys {
 			"Whether an object has one owner per cluster or [per zone](../guide/savings.md#zones). "+
 				"`auto` chooses by size and `prices`"),
 		key("peer_encryption", choice(&c.PeerEncryption, "tls", oneOf("tls", "none")...), "none",
-			"With `none` on both nodes, objects [travel unencrypted](resources.md#large-objects-between-nodes) "+
+			"With `none` on both nodes, objects [travel unencrypted](../guide/capacity.md#encryption-between-nodes) "+
 				"between them"),
 		key("peer_checksums", boolean(&c.PeerChecksums, true), "false",
 			"With `false` on both nodes, large objects are relayed unchecked. Needs `peer_encryption: none`"),

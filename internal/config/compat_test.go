@@ -48,7 +48,7 @@ func TestCompatReadsAnOldFile(t *testing.T) {
 		}
 	}
 	stated := strings.Replace(strings.TrimPrefix(simpleOld, "compat: yatagarasu\n"), "    s3:", "    auth: {enabled: false}\n    s3:", 1)
-	own, _, err := parse("y", []byte(stated), environment(), thisHost)
+	own, _, err := parse("y", []byte(stated+ttlLine), environment(), thisHost)
 	if err != nil {
 		t.Fatal(err)
 	}

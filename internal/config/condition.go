@@ -64,7 +64,7 @@ func (c *Condition) keys(depth int) keys {
 			"`contains` finds an element or substring. `regex` (RE2) must match the whole text"),
 		key("value", c.value(), "admin", "What the claim is compared with"),
 		key("path", c.path(), `"/users/${sub}/**"`,
-			"[Patterns](../guide/access.md#claims), one of which the object's name must match. "+
+			"[Patterns](../guide/access.md#claims), one of which the object's key must match. "+
 				"`${…}` is a claim, not an environment variable"),
 		key("and", conditions(&c.And, depth+1), "[{claim: n, operator: gt, value: 5}]", "All of them are met"),
 		key("or", conditions(&c.Or, depth+1), "[{claim: n, operator: lte, value: 5}]", "One of them is met"),

@@ -113,6 +113,7 @@ func readConfig(root *section) *Config {
 	checkSessions(buckets, c)
 	checkSharedSecrets(buckets, c)
 	checkTokenUse(buckets, c)
+	checkIssuersNamed(root, buckets, c)
 	checkOpenFGAUsers(buckets, c)
 	checkProxies(server, buckets, c)
 	warnHidden(server, buckets, c)

@@ -50,6 +50,7 @@ func defaultProtection() (c Protection) {
 
 const smallest = `
 node: {name: n}
+cache: {ttl: 1h}
 buckets:
   - name: b
     auth: {enabled: false}
@@ -94,7 +95,8 @@ cache:
   redis: {url: "rediss://cache:7000/2", username: u, password: p, ca_file: ca.pem, secret: ` + longSecret + `,
     prefix: "p:", ttl: 1h,
     max_size: 2MiB, timeout: 1s, sentinel: {master: m, addresses: ["s:26379"], username: su, password: sp}}
-  freshness: {default: 10m, stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s, on_head: always, immutable: true,
+  ttl: 10m
+  freshness: {stale_while_revalidate: 0s, stale_if_error: 1h, negative: 1s, on_head: always, immutable: true,
     ignore_lifetimes: true}
 derive: {memory: 1GiB, workers: 3, queue: 7, timeout: 1m}
 events: {keep: 2h, disk: 1MiB, max_streams: 9, sqs: [
@@ -144,6 +146,7 @@ buckets:
     cache:
       freshness: {default: 30s, ignore_origin: true, negative_403: 3s, override: {fresh: 0s, stale_if_error: 1m},
         max: {fresh: 24h, stale_while_revalidate: 2m}}
+      rules: [{match: "*.m3u8", ttl: 2s}]
       client_cache_control: true
       lists: 5s
       on_write: true
@@ -174,7 +177,9 @@ buckets:
         - {match: "private/*", deny: true, hide: true}
       response: [{match: "*.pdf", when: status < 400, set: {X-A: b}, compute: {X-Key: key}, remove: ["x-amz-meta-*"]}]
     s3: {bucket: other, anonymous: true}
-    cache: {tag_header: [], reserves: [{match: "m/*", size: 1GiB, idle: 2h}]}
+    auth: {enabled: false}
+    cache: {ttl: 5m, rules: [{match: "*.js", freshness: {default: 24h}}], tag_header: [],
+      reserves: [{match: "m/*", size: 1GiB, idle: 2h}]}
 `
 
 func everythingEnvironment() Getenv {
@@ -188,13 +193,18 @@ func TestEveryKeyArrives(t *testing.T) {
 	freshness := Freshness{
 		Default: 10 * time.Minute, StaleIfError: time.Hour, NotFound: time.Second,
 		Forbidden: time.Second, OnHead: object.ConfirmAlways, Immutable: true, IgnoreLifetimes: true,
-		HasDefault: true, HasStaleIfError: true,
+		Basis: object.UpperBound, HasStaleWhileRevalidate: true, HasStaleIfError: true,
 	}
 	own := freshness
-	own.Default, own.IgnoreOrigin, own.Forbidden = 30*time.Second, true, 3*time.Second
+	own.Basis, own.Default = object.Fallback, 30*time.Second
+	own.IgnoreOrigin, own.Forbidden = true, 3*time.Second
 	never, minute, two, day := time.Duration(0), time.Minute, 2*time.Minute, 24*time.Hour
 	own.Override.Fresh, own.Override.StaleIfError = &never, &minute
 	own.Max.Fresh, own.Max.StaleWhileRevalidate = &day, &two
+	playlists, rest, scripts := own, freshness, freshness
+	playlists.Basis, playlists.Default = object.UpperBound, 2*time.Second
+	rest.Default = 5 * time.Minute
+	scripts.Basis, scripts.Default = object.Fallback, day
 	want := &Config{
 		Node: Node{Name: "rook-1", Zone: "eu-1a", DataDir: "/data"},
 		Server: Server{
@@ -235,6 +245,7 @@ func TestEveryKeyArrives(t *testing.T) {
 			{
 				Name: "products", PathPrefix: "/shop/products", NameInPath: true, PlusIsSpace: true, Freshness: own,
 				ClientCacheControl: true, Lists: 5 * time.Second, OnWrite: OnWriteEager, AnonymousLists: true, AnonymousVersions: true,
+				Rules:             object.FreshnessRules{{Match: "*.m3u8", Freshness: playlists}},
 				Prefetch:          true,
 				WarmWrites:        []WarmWrite{{"*.orc", 1 << 30, 1 << 20}},
 				Tiers:             object.Tiers{NoDisk: true, NoRedis: true},
@@ -284,7 +295,8 @@ func TestEveryKeyArrives(t *testing.T) {
 				Name: "rest", PathPrefix: "/", IndexDocument: "index.html", ErrorDocument: "errors/404.html",
 				FillChunks: true,
 				Reserves:   []Reserve{{"m/*", 1 << 30, 2 * time.Hour}},
-				S3CORS:     true, Freshness: freshness, TagHeaders: []string{},
+				Rules:      object.FreshnessRules{{Match: "*.js", Freshness: scripts}},
+				S3CORS:     true, Freshness: rest, TagHeaders: []string{},
 				Events: true, GraphQL: GraphQL{Enabled: true, MaxCost: 50, MaxAnswer: 1 << 20},
 				Hooks: Hooks{
 					Request: []RequestHook{
@@ -344,8 +356,7 @@ func TestWhoElectsAFounder(t *testing.T) {
 
 // Without a founder and without cluster.expect, a cluster never gets a council.
 func TestMissingFounderGivesAWarning(t *testing.T) {
-	const text = "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}\nbuckets: [{name: b, " +
-		"s3: {bucket: b}, auth: {enabled: false}}]"
+	const text = "node: {name: web}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}" + oneBucket
 	c, warnings, err := parse("f", []byte(text), environment(), thisHost)
 	if err != nil || c.Cluster.Founder != "" {
 		t.Fatalf("%+v, %v", c, err)
@@ -373,7 +384,7 @@ func TestAFounderThatExpectsOneNodeGivesAWarning(t *testing.T) {
 }
 
 func TestSingleTagHeader(t *testing.T) {
-	text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, cache: {tag_header: edge-tag}, auth: {enabled: false}}]"
+	text := smallest + "    cache: {tag_header: edge-tag}"
 	if got := mustParse(t, text, environment()).Buckets[0].TagHeaders; !slices.Equal(got, []string{"Edge-Tag"}) {
 		t.Errorf("%q", got)
 	}
@@ -425,8 +436,7 @@ func TestFounder(t *testing.T) {
 		{"rook-2", "founder: rook-2, join: [h:1]" + key, "rook-2"},
 		{"solo", "founder: solo", "solo"},
 	} {
-		text := fmt.Sprintf("node: {name: %s}\ncluster: {%s}\nbuckets: [{name: b, s3: {bucket: b}, "+
-			"auth: {enabled: false}}]", c.name, c.cluster)
+		text := fmt.Sprintf("node: {name: %s}\ncluster: {%s}", c.name, c.cluster) + oneBucket
 		if got := mustParse(t, text, environment()).Cluster.Founder; got != c.want {
 			t.Errorf("%s with %s: founder %q, want %q", c.name, c.cluster, got, c.want)
 		}
@@ -522,7 +532,7 @@ func TestExamplesLoad(t *testing.T) {
 func TestEveryBucket(t *testing.T) {
 	c := mustParse(t,
 		`buckets: [{name: "*", s3: {endpoint: "http://h:1", prefix: x/}, auth: {enabled: false}}, {name: products, `+
-			`s3: {bucket: acme}, auth: {enabled: false}}]`, environment())
+			`s3: {bucket: acme}, auth: {enabled: false}}]`+ttlLine, environment())
 	every, products := &c.Buckets[0], &c.Buckets[1]
 	if every.S3.Bucket != object.Every || every.PathPrefix != "" || c.Bucket("news") != every ||
 		c.Bucket("products") != products || c.Bucket(object.Every) != every {

@@ -10,7 +10,7 @@ func (c *Cluster) councilKeys() keys {
 	return keys{
 		key("founder", text(&c.Founder, named,
 			"").as("", "the node itself if alone, else its name with its number replaced by 0"), "rook-5",
-			"The node that starts [the first council](council.md#the-first-council)"),
+			"The node that starts [the first council](../guide/operations.md#the-first-council)"),
 		key("expect", integer(&c.Expect, 1, 10000), "3",
 			"Nodes needed to start the council; required with `join`. Without `founder`, it must exceed half of "+
 				"all nodes. More than 1 needs a gossip key"),

@@ -22,7 +22,7 @@ func TestVotesAndRecoveryAreChecked(t *testing.T) {
 		{cluster: joined + "expect: 3, recover_after: 30s, lease: 20s", refusal: "twice the lease"},
 		{cluster: joined + "expect: 3, recover_after: 9s", refusal: "out of range"},
 	} {
-		text := "node: {name: n-0}\ncluster: {" + c.cluster + "}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]"
+		text := "node: {name: n-0}\ncluster: {" + c.cluster + "}" + oneBucket
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if (err != nil) != (c.refusal != "") || !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%s: got the error %v, want %q", c.cluster, err, c.refusal)

@@ -38,8 +38,6 @@ type value struct {
 	isMap   bool    // sections under names that the file chooses
 	oldKeys keys    // the keys of the section that Yatagarasu has here
 	outcome outcome // of a key of Yatagarasu
-	why     string  // the reason for the outcome
-	use     string  // the key to use instead
 
 	required, reloadable bool
 	partner              string // a key that the schema requires beside this one; "" for none

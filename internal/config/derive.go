@@ -34,7 +34,7 @@ type Compress struct {
 }
 
 func (c *Compress) section() value {
-	const doc = "[Compress](../features/compression.md) text and fonts"
+	const doc = "[Compress](../features/images.md#compress-text-and-fonts) text and fonts"
 	return switched(c, &c.Enabled, doc, keys{
 		key("encodings", someOf(&c.Encodings, "br", "zstd", "gzip"), "[gzip]",
 			"Offered encodings. Their order breaks ties"),

@@ -15,7 +15,7 @@ func TestDisks(t *testing.T) {
 		"[{path: /a, size: 1GiB}, {path: /a/, size: 1GiB}]": "twice",
 		"[{path: /a, size: 16TiB}]":                         "raise it to 16778MiB",
 	} {
-		text := "cache: {disks: " + disks + "}\nbuckets: [{name: b, s3: {bucket: bbb, region: eu-1}, auth: {enabled: false}}]"
+		text := "cache: {disks: " + disks + "}" + oneBucket
 		_, warnings, err := Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 		if got := fmt.Sprint(err, warnings); !strings.Contains(got, want) || want == "" && (err != nil || len(warnings) > 0) {
 			t.Errorf("%s: %s, want %q", disks, got, want)

@@ -27,7 +27,8 @@ func docsEnvironment() Getenv {
 		"GOSSIP_KEY", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=", "JWT_SECRET", longSecret, "SIGN_SECRET", longSecret,
 		"REDIS_SECRET", longSecret, "REPORTS_SECRET", clientSecret, "CLIENT_SECRET", clientSecret,
 		"TEAM_A_SECRET", longSecret+"a", "TEAM_B_SECRET", longSecret+"b",
-		"REDIS_PASSWORD", "p", "HF_TOKEN", "hf_token", "SESSION_SECRET", sessionSecret)
+		"REDIS_PASSWORD", "p", "HF_TOKEN", "hf_token", "SESSION_SECRET", sessionSecret,
+		"N", "1", "ROOKERY_TOKEN", "t0ken")
 }
 
 // Every example in the manual's tables is accepted. It gives a warning only if the manual says
@@ -120,7 +121,7 @@ func inner(section map[string]any, name string) map[string]any {
 		case "cors":
 			child["allowed_origins"], child["allowed_methods"] = "*", "GET"
 		case "rules", "warm_writes":
-			child["match"] = "*"
+			child["match"] = "*.txt"
 		case "disks":
 			child["path"], child["size"] = "/mnt/a", "1GiB"
 		case "reserves":
@@ -164,6 +165,7 @@ func complete(file, bucket map[string]any) {
 		orElse(inner(file, "server"), map[string]any{"trusted_proxies": []any{}})
 	}
 	completeRedis(file)
+	completeFreshness(bucket)
 	completeDerived(bucket)
 	completeHooks(bucket)
 	completeCertificates(file, bucket)
@@ -211,6 +213,15 @@ func complete(file, bucket map[string]any) {
 		issuer = inner(tokens, "issuers[]")
 	}
 	completeIssuer(issuer)
+}
+
+// completeFreshness states a TTL in a last rule for all names, which conflicts with no other key.
+func completeFreshness(bucket map[string]any) {
+	if bucket["huggingface"] == nil {
+		cache := inner(bucket, "cache")
+		rules, _ := cache["rules"].([]any)
+		cache["rules"] = append(rules, map[string]any{"match": "*", "ttl": "1h"})
+	}
 }
 
 // completeRedis adds what the keys of cache.redis require, unless the section is Yatagarasu's.
@@ -397,11 +408,9 @@ var yamlBlock = regexp.MustCompile("(?ms)^```yaml\n(.*?)^```$")
 // Examples start a node, and warn only on the lines that say "no effect" or "the node warns".
 func TestExamplesInDocsLoad(t *testing.T) {
 	for page, want := range map[string]int{
-		"start/one-node.md": 1, "start/three-machines.md": 1, "guide/access.md": 1,
-		"features/audit.md": 1, "features/certificates.md": 2, "features/compression.md": 1, "features/graphql.md": 2,
-		"features/images.md": 3, "features/policy-servers.md": 1, "features/s3-credentials.md": 1,
-		"features/throttling.md": 1, "features/tiers.md": 4,
-		"reference/configuration.md": 3, "reference/credentials.md": 1, "reference/origins.md": 2,
+		"start/tutorial.md": 2, "guide/access.md": 4, "guide/stores.md": 2, "features/events.md": 2, "features/images.md": 4,
+		"features/protect.md": 3, "features/redis.md": 2, "features/s3-credentials.md": 1, "features/tls.md": 3,
+		"reference/configuration.md": 3,
 	} {
 		path := "../../docs/" + page
 		blocks := yamlBlock.FindAllStringSubmatch(readText(t, path), -1)

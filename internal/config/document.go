@@ -28,6 +28,7 @@ type document struct {
 	// readZone reads node.zone_file; nil leaves the zone empty.
 	readZone   func(path string) secretFile
 	unusable   SecretFiles // the files with secrets that cause errors
+	watched    SecretFiles // the contents that a running node has found; nil at a start
 	anchors    map[string]ast.Node
 	sections   []*section
 	lines      []string // of the text

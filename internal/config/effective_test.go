@@ -1,12 +1,16 @@
 package config
 
 import (
+	"cmp"
+	"fmt"
 	"os"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"rookery/internal/testkit"
 )
 
 // unmasked returns the effective configuration with its secrets instead of the masks.
@@ -75,6 +79,7 @@ buckets:
 node: {name: "123", zone: "0x1", data_dir: "/a b/#c: $${D} \"é\"'"}
 cluster: {join: ["dns+h:1"], expect: 3, gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==, peer_tls: {cert: " x ", key: "- y", ca: "{z"}}
 admin: {token: "no"}
+cache: {ttl: 1h}
 prices: {get_per_1000: 1e-9, egress_per_gb: 123456789.125}
 buckets: [{name: "null", path_prefix: "/ü &a", s3: {bucket: "1_000", access_key: "~", secret_key: "a: b"}, auth: {enabled: false}}]
 `,
@@ -87,6 +92,79 @@ buckets: [{name: "null", path_prefix: "/ü &a", s3: {bucket: "1_000", access_key
 		if err != nil || !reflect.DeepEqual(again, c) {
 			t.Errorf("%s: %v\ngot  %+v\nwant %+v\n%s", name, err, again, c, c.Effective())
 		}
+	}
+}
+
+// printedFreshness returns the keys that set a TTL or a stale window in a printed section cache, or in a rule.
+func printedFreshness(section any) string {
+	own, _ := section.(map[string]any)
+	freshness, _ := own["freshness"].(map[string]any)
+	var all []string
+	for _, key := range []string{"ttl", "default", "stale_while_revalidate", "stale_if_error"} {
+		if value := cmp.Or(own[key], freshness[key]); value != nil {
+			all = append(all, fmt.Sprint(key, ": ", value))
+		}
+	}
+	return strings.Join(all, ", ")
+}
+
+// A printed window would be a stated one, so only the windows of the file and of its profile are printed.
+func TestEffectiveHasOnlyTheTTLThatApplies(t *testing.T) {
+	const hour = "freshness: {default: 1h}"
+	for _, c := range []struct{ global, own, wantTop, wantBucket string }{
+		{"", "", "", ""},
+		{"", "freshness: {default: 0s}", "", "default: 0s"},
+		{"ttl: 2s", "", "ttl: 2s", "ttl: 2s"},
+		{"ttl: 2s", hour, "ttl: 2s", "default: 1h"},
+		{hour, "ttl: 2s", "default: 1h", "ttl: 2s"},
+		{"freshness: {stale_if_error: 1m}", "ttl: 2s", "stale_if_error: 1m", "ttl: 2s, stale_if_error: 1m"},
+		{"ttl: 2s", "profile: strict", "ttl: 2s", "stale_if_error: 0s"},
+		{hour, "profile: immutable, ttl: 2s", "default: 1h", "ttl: 2s"},
+	} {
+		tree, err := withFreshness(t, c.global, c.own).EffectiveTree()
+		testkit.Must(t, err)
+		bucket := tree["buckets"].([]any)[0].(map[string]any)
+		top, own := printedFreshness(tree["cache"]), printedFreshness(bucket["cache"])
+		if top != c.wantTop || own != c.wantBucket {
+			t.Errorf("%q, %q: got %q and %q, want %q and %q", c.global, c.own, top, own, c.wantTop, c.wantBucket)
+		}
+	}
+}
+
+func TestEffectiveKeepsTheFreshness(t *testing.T) {
+	testkit.Slow(t)
+	const auth = "{enabled: true, s3: {enabled: true}}" // it needs no statement, and has no secret
+	lines := []string{
+		"", "ttl: 2s", "ttl: 0s", "freshness: {default: 1h}", "freshness: {default: 0s}",
+		"freshness: {stale_while_revalidate: 5s, stale_if_error: 1m}",
+	}
+	profiles := []string{"", exclusiveProfile, followedProfile, immutableProfile, lakehouseProfile, strictProfile}
+	var rules []string
+	for i, line := range lines {
+		rules = append(rules, fmt.Sprintf("{match: '%d/*', %s}", i, line))
+	}
+	for _, profile := range profiles {
+		own := "rules: [" + strings.Join(rules, ", ") + "], "
+		if profile != "" {
+			own += "profile: " + profile + ", "
+		}
+		for _, global := range lines {
+			for _, line := range lines {
+				checkEffective(t, bucketFile(global, "", auth, own+line))
+			}
+		}
+	}
+}
+
+// checkEffective expects that the printed form of a file gives its bucket the same freshness.
+func checkEffective(t *testing.T, text string) {
+	t.Helper()
+	c, _, err := parse("f", []byte(text), environment(), thisHost)
+	testkit.Must(t, err)
+	again, _, err := parse("f", c.Effective(), environment(), thisHost)
+	testkit.Must(t, err)
+	if changed, fixed := Compare(c, again); !reflect.DeepEqual(again, c) {
+		t.Errorf("%s: got changes in %v %v after printing, want none", text, changed, fixed)
 	}
 }
 

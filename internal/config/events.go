@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"rookery/internal/object"
 )
 
 // Events bounds the journal of events and the clients' streams, and has the queues with S3's notifications.
@@ -27,7 +29,7 @@ func (e *Events) keys() keys {
 		e.queuesKey(),
 		nested("webhook", part(keys{
 			key("endpoint", text(&e.WebhookEndpoint, notifyingStore, "").as("", "unknown").live(), "aws",
-				"The store that sends to `POST /admin/events/s3`, unless the call has `?endpoint=`"),
+				"The origin that sends to `POST /admin/events/s3`, unless the call has `?endpoint=`"),
 		})),
 	}
 }
@@ -50,8 +52,8 @@ func (c *Config) HasEvents() bool {
 func (c *Config) JournalBytes() int64 { return min(c.Events.DiskBytes, c.Cache.DiskBytes/8) }
 
 // SameS3 reports whether the buckets that clients know by two names read from one bucket at S3 first. Purges of
-// writes go by the name at S3 alone, so they also reach buckets of other endpoints.
-func (c *Config) SameS3(one, other string) bool {
+// writes go by the name at S3 alone, so they also reach buckets of other endpoints. views is the result of Views.
+func (c *Config) SameS3(views object.Views, one, other string) bool {
 	if one == other {
 		return true
 	}
@@ -59,7 +61,6 @@ func (c *Config) SameS3(one, other string) bool {
 	if a == nil || b == nil {
 		return false
 	}
-	views := c.Views()
 	viewA, _ := views.Of(one)
 	viewB, _ := views.Of(other)
 	return a.Identity != "" && a.Identity == b.Identity ||

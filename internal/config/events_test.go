@@ -13,7 +13,7 @@ func TestSameS3(t *testing.T) {
 		at("elsewhere", "http://two", "data", ""), at("alias", "http://two", "data", "id"),
 	}}
 	for name, want := range map[string]bool{"twin": true, "data": true, "alias": true, "elsewhere": false, "other": false} {
-		if got := c.SameS3("written", name); got != want {
+		if got := c.SameS3(c.Views(), "written", name); got != want {
 			t.Errorf("%s: %v", name, got)
 		}
 	}

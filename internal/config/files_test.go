@@ -10,7 +10,7 @@ func TestFilesOfAReload(t *testing.T) {
 node: {name: n, zone_file: zone}
 server: {tls: {cert: cert, key: key, client_ca: followed}}
 audit_log: {enabled: true, outputs: [file], file: {path: written}}
-cache: {redis: {url: "rediss://r", ca_file: redis, secret_file: unread}}
+cache: {redis: {url: "rediss://r", ca_file: redis, secret_file: unread}, ttl: 1h}
 jwt: {enabled: true, algorithm: RS256, rsa_public_key_path: jwt, audience: a}
 buckets:
   - name: a

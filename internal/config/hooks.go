@@ -53,8 +53,8 @@ func (b *Bucket) hooksSection() value {
 
 func (b *Bucket) requestHookKeys(h *RequestHook) keys {
 	return keys{
-		key("match", text(&h.Match, namePattern, "").as("", "every name"), `"old/*"`,
-			"Name pattern for the requested object. The first matching [hook](../features/hooks.md) applies"),
+		key("match", text(&h.Match, namePattern, "").as("", "every key"), `"old/*"`,
+			"Pattern for the requested key. The first matching [hook](../features/hooks.md) applies"),
 		key("deny", boolean(&h.Deny, false).shownIf(func() bool { return h.Deny }), "true",
 			"Refuse the request"),
 		key("when", b.expression(&h.When, func() expr.Kind {
@@ -77,8 +77,8 @@ func (b *Bucket) requestHookKeys(h *RequestHook) keys {
 		key("transform", text(&h.Transform, named, ""), "redact",
 			"The entry of `transforms` to enforce"),
 		key("hide", boolean(&h.Hide, false).shownIf(func() bool { return h.Deny || h.Transform != "" }), "true",
-			"[Hide the names](../features/hooks.md#hidden-names) that a `deny` or `transform` matches. "+
-				"Required for a `transform` if S3 clients may list the bucket, "+
+			"[Hide the keys](../features/hooks.md#hide-keys) that a `deny` or `transform` matches. "+
+				"Required for a `transform` if clients with access keys may list the bucket, "+
 				"and for a `deny` that another hook may bypass"),
 	}
 }
@@ -115,14 +115,14 @@ func checkHide(h *RequestHook, s *section) {
 	case !h.Deny && !s.has("transform"):
 		s.fail("hide", "is only for deny and transform")
 	case h.Match == "" || h.When != "":
-		s.fail("hide", "needs a match and no when, because lists are the same for all clients")
+		s.fail("hide", "needs a match and no when, because listings are the same for all clients")
 	}
 }
 
 func (b *Bucket) responseHookKeys(h *ResponseHook) keys {
 	return keys{
-		key("match", text(&h.Match, namePattern, "").as("", "every name"), `"*.html"`,
-			"Pattern for the final name. All matching hooks apply"),
+		key("match", text(&h.Match, namePattern, "").as("", "every key"), `"*.html"`,
+			"Pattern for the final key. All matching hooks apply"),
 		key("when", b.expression(&h.When, always(expr.ResponseCondition)), `"status < 400"`,
 			"A further condition, in CEL"),
 		key("set", headerMap(&h.Set, "text", func(to *string) value { return text(to, plainText, "") }),

@@ -7,7 +7,7 @@ import (
 
 func hookErrors(hooks string) string {
 	_, _, err := parse("f", []byte("buckets:\n- name: b\n  s3: {bucket: o, "+
-		"anonymous: true}\n  hooks:\n"+hooks+"\n"), environment("E", "key +"), thisHost)
+		"anonymous: true}\n  hooks:\n"+hooks+"\n  auth: {enabled: false}"+ttlLine), environment("E", "key +"), thisHost)
 	if err == nil {
 		return "accepted"
 	}

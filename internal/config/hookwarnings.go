@@ -25,13 +25,13 @@ func (b *Bucket) warnHooks(s *section) {
 		case h.Deny:
 			b.checkDeny(i, hook)
 		case h.Transform != "" && !hook.has("hide") && b.listsForS3Clients():
-			hook.fail("transform", "lists have the size of the original, so S3 clients such as mc mirror may save cut "+
-				"files. %s, or accept that with hide: false", hideAdvice(h))
+			hook.fail("transform", "listings have the size of the original, so S3 clients such as mc mirror may save "+
+				"truncated files. %s, or accept that with hide: false", hideAdvice(h))
 		}
 	}
 	for i, hook := range s.list("response") {
 		if name := b.Hooks.lifetimeOfErrors(i); name != "" {
-			s.doc.warn(hook.at, "%s: %s gives errors a lifetime too, so caches keep a 404 or a passing failure: "+
+			s.doc.warn(hook.at, "%s: %s gives errors a TTL too, so caches keep a 404 or a passing failure: "+
 				"add status < 400 to when", hook.name(), name)
 		}
 	}
@@ -48,7 +48,7 @@ func (b *Bucket) checkDeny(i int, hook *section) {
 			"applies, and the result of a rewrite is not checked. %s, or accept that with hide: false",
 			hook.name(), opener, hideAdvice(h))
 	} else if h.Match != "" && h.When == "" && b.isListed() {
-		hook.doc.warn(hook.keyAt("deny"), "%s: lists still show the names that it denies. Say hide: true, "+
+		hook.doc.warn(hook.keyAt("deny"), "%s: listings still show the keys that it denies. Say hide: true, "+
 			"or accept that with hide: false", hook.name())
 	}
 }

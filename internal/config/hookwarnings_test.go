@@ -12,7 +12,7 @@ import (
 func checkWarning(t *testing.T, bucket, want string) {
 	t.Helper()
 	text := `buckets: [{name: b, s3: {bucket: o}, transforms: {t: {url: "http://t/"}}, ` + testkit.Stated(bucket) + "}]"
-	_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+	_, warnings, err := parse("f", []byte(text+ttlLine), environment(), thisHost)
 	if err != nil || len(warnings) != min(1, len(want)) || want != "" && !strings.Contains(warnings[0].Message, want) {
 		t.Errorf("%s\n got %v, %v\nwant %q", bucket, warnings, err, want)
 	}
@@ -47,7 +47,7 @@ func TestADenyThatANeighbourMayOpenMustStateHide(t *testing.T) {
 		`{rewrite: key},{match: "private/*", deny: true, hide: true}`:             "",
 	} {
 		text := `buckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, transforms: {t: {url: "http://t/"}}, ` +
-			"index_document: index.html, hooks: {request: [" + hooks + "]}}]"
+			"index_document: index.html, hooks: {request: [" + hooks + "]}}]" + ttlLine
 		checkVerdict(t, text, want)
 		checkVerdict(t, strings.ReplaceAll(text, "deny: true}", "deny: true, hide: false}"), "")
 	}
@@ -57,13 +57,14 @@ func TestATransformThatListsShowMustStateHide(t *testing.T) {
 	key := func(actions string) string {
 		return "auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: 0123456789abcdef0123456789abcdef" + actions + "}]}}"
 	}
-	const cut = "hooks.request[0].transform: lists have the size of the original"
+	const cut = "hooks.request[0].transform: listings have the size of the original"
 	for bucket, want := range map[string]string{
 		"anonymous_lists: false": "", "anonymous_lists: true": cut, key(""): cut, key(", actions: [read, list]"): cut,
 		key(", actions: [read]"): "", key(", actions: [read, list, original]"): "",
 	} {
 		const hook = `transforms: {t: {url: "http://t/"}}, hooks: {request: [{transform: t}]}, `
-		_, _, err := parse("f", []byte("buckets: [{name: b, s3: {bucket: o}, "+testkit.Stated(hook+bucket)+"}]"), environment(), thisHost)
+		text := "buckets: [{name: b, s3: {bucket: o}, " + testkit.Stated(hook+bucket) + "}]" + ttlLine
+		_, _, err := parse("f", []byte(text), environment(), thisHost)
 		if (err != nil) != (want != "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got the error %v, want %q", bucket, err, want)
 		}
@@ -99,7 +100,7 @@ func TestALifetimeForErrorsGivesAWarning(t *testing.T) {
 	} {
 		want := ""
 		if warns {
-			want = "gives errors a lifetime"
+			want = "gives errors a TTL"
 		}
 		checkWarning(t, "hooks: {response: ["+hooks+"]}", want)
 	}

@@ -38,7 +38,7 @@ func (h *HuggingFace) keys() keys {
 			"The [Hub](../features/huggingface.md), or another mirror"),
 	}, orFile(token, &h.TokenFile, "/secrets/hf/token"), keys{
 		key("repos", oneOrMore(&h.Repos, repoPattern).as("", "all; required with a token"), `["models/acme/*"]`,
-			"Repositories to mirror: `models/`, `datasets/`, `spaces/` or `kernels/`, then a name pattern. "+
+			"Repositories to mirror: `models/`, `datasets/`, `spaces/` or `kernels/`, then a pattern. "+
 				"Others get 404"),
 		key("refresh", duration(&h.Refresh, time.Minute, time.Second, 30*24*time.Hour), "10m",
 			"TTL of branches, tags and changeable documents"),
@@ -113,7 +113,7 @@ func (b *Bucket) checkMirror(s *section) {
 		s.fail("hooks", "a bucket with huggingface can only have request hooks with deny, and without hide")
 	}
 	cache := s.section("cache")
-	for _, key := range []string{"profile", "freshness", "rules", "ttl_seconds"} {
+	for _, key := range []string{"profile", "ttl", "freshness", "rules", "ttl_seconds"} {
 		if cache.has(key) {
 			cache.fail(key, "only the commit of a branch changes at the Hub: give huggingface.refresh instead")
 		}

@@ -78,7 +78,7 @@ func (b *Bucket) imagesSection() value {
 		qualityKey("webp_quality", &m.Qualities.WebP, spec.DefaultWebPQuality, "WebP"),
 		qualityKey("avif_quality", &m.Qualities.AVIF, spec.DefaultAVIFQuality, "AVIF"),
 		key("keep_copyright", boolean(&m.KeepCopyright, false), "true",
-			"Keep the [creator, copyright and credit](../features/images.md#keep-the-copyright)"),
+			"Keep the [creator, copyright and credit](../features/images.md#formats)"),
 		key("formats", someOf(&m.Formats, "jpeg", "png", "webp", "avif"), "[jpeg, png, webp]",
 			"Allowed values of `fmt`. Unlisted WebP or AVIF is never written"),
 		key("max_width", integer(&m.MaxWidth, 4096, spec.MaxSide), "2000", "Widest result, in pixels"),

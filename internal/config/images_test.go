@@ -16,6 +16,7 @@ import (
 const imagesFile = `
 node: {name: n}
 jwt: {enabled: true, algorithm: HS256, secret: 0123456789abcdef0123456789abcdef, claims: [{claim: sub, operator: exists}]}
+cache: {ttl: 1h}
 buckets:
   - name: photos
     s3: {bucket: o}
@@ -107,7 +108,7 @@ func TestImagesThatAreRefused(t *testing.T) {
 
 		rule(plain):                         "want one of match and glob",
 		rule(`match: a, glob: a, ` + plain): "want one of match and glob",
-		rule(`match: "/b/*.jpg", ` + plain): "want an object's name",
+		rule(`match: "/b/*.jpg", ` + plain): "want an object's key",
 		rule(`match: a`):                    "marks: is missing",
 		rule(`match: a, original_claims: [{claim: a, operator: exists}], ` + plain): "original_claims: the bucket accepts no tokens",
 
@@ -140,7 +141,7 @@ func TestWatermarksMatchNames(t *testing.T) {
 		`glob: "(a)+[b]/**"`: {"(a)+[b]/c/d": true, "ab/c": false},
 	} {
 		c := mustParse(t, "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, images: {enabled: true, watermarks: [{"+pattern+
-			", marks: [{type: text, text: x, position: center}]}]}}]", environment())
+			", marks: [{type: text, text: x, position: center}]}]}}]"+ttlLine, environment())
 		for name, want := range names {
 			if got := c.Buckets[0].Images.Watermarks[0].Matches(name); got != want {
 				t.Errorf("%s, %q: %v, want %v", pattern, name, got, want)
@@ -154,7 +155,7 @@ func TestWatermarksAreAnAccessRule(t *testing.T) {
 	const marked = `{name: b, s3: {bucket: photos},
   images: {enabled: true, watermarks: [{match: "*", marks: [{type: text, text: x, position: center}]}]}, auth: {enabled: false}}`
 	file := func(first, second string) string {
-		return tokensWithCondition + "buckets: [" + first + ", " + second + "]"
+		return tokensWithCondition + "buckets: [" + first + ", " + second + "]" + ttlLine
 	}
 	for other, want := range map[string]string{
 		`{name: c, s3: {bucket: photos}, auth: {enabled: false}}`:              "without the other's watermarks",
@@ -178,7 +179,7 @@ func TestAQualityThatIsSetAppliesToAVIF(t *testing.T) {
 		"": "dq=60", "quality: 80": "dq=80", "quality: 80, avif_quality: 40": "dq=40", "jpeg_quality: 70": "dq=60",
 	} {
 		text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, images: {enabled: true, " +
-			"allow: any, " + keys + "}}]"
+			"allow: any, " + keys + "}}]" + ttlLine
 		c, _, err := Parse("", []byte(text), func(string) (string, bool) { return "", false })
 		if err != nil {
 			t.Fatal(err)

@@ -3,7 +3,7 @@ package config
 // JWT configures which tokens are accepted.
 type JWT struct {
 	Enabled bool
-	Tokens  // for all buckets that have no issuers of their own; the claims are for every token
+	Tokens  // for all buckets that have no issuers of their own; the claims are for all buckets
 	// AdminClaims are the conditions for an operator's token; none: there are no such tokens.
 	AdminClaims []Condition
 }

@@ -26,11 +26,13 @@ jwt:
        keys: [{id: x, secret: ` + longSecret + `x}]}
   claims:
     - {claim: a.b, operator: equals, value: "7"}
+    - {claim: iss, operator: equals, value: two}
     - {claim: [a.b, c], operator: equals, value: 7}
     - {claim: https://one.test/x.y, operator: in, value: [1, -2.5, true, "$${x}"]}
     - and: [{claim: n, operator: gt, value: 1}, {claim: n, operator: lte, value: 1e3}]
     - or: [{not: {claim: n, operator: exists}}, {claim: n, operator: exists, value: false}, {path: "/a"}]
-  admin_claims: [{claim: role, operator: regex, value: "a|b"}, {claim: r, operator: contains, value: x}]
+  admin_claims: [{claim: role, operator: regex, value: "a|b"}, {claim: iss, operator: contains, value: x}]
+cache: {ttl: 1h}
 buckets:
   - name: b
     s3: {bucket: o}
@@ -65,6 +67,7 @@ func TestJWTKeysArrive(t *testing.T) {
 	missing := Condition{Claim: n, Operator: "exists", Values: []any{true}}
 	claims := []Condition{
 		{Claim: []string{"a", "b"}, Operator: "equals", Values: []any{"7"}},
+		{Claim: []string{"iss"}, Operator: "equals", Values: []any{"two"}},
 		{Claim: []string{"a.b", "c"}, Operator: "equals", Values: []any{int64(7)}},
 		{Claim: []string{"https://one.test/x.y"}, Operator: "in", Values: []any{int64(1), -2.5, true, "${x}"}},
 		{And: []Condition{{Claim: n, Operator: "gt", Values: []any{int64(1)}}, {Claim: n, Operator: "lte", Values: []any{1e3}}}},
@@ -120,20 +123,21 @@ func TestBucketIssuersArrive(t *testing.T) {
 		for _, top := range []string{
 			"", "\njwt: {enabled: false}", "\njwt: {enabled: true, algorithm: HS512, secret: " + longSecret + "}",
 		} {
-			got := mustParse(t, at+"{"+text+"}"+top, environment()).Buckets[0].Auth
+			got := mustParse(t, at+"{"+text+"}"+top+ttlLine, environment()).Buckets[0].Auth
 			if !got.JWT.Enabled || !reflect.DeepEqual(got.JWT.Tokens, want) {
 				t.Errorf("%s%s:\ngot  %+v\nwant %+v", text, top, got.JWT, want)
 			}
 		}
 	}
-	public, _, err := parse("f", []byte(strings.Replace(at, "true", "false", 1)+"{secret: ${NONE}}"), environment(), thisHost)
+	text := strings.Replace(at, "true", "false", 1) + "{secret: ${NONE}}" + ttlLine
+	public, _, err := parse("f", []byte(text), environment(), thisHost)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if off := public.Buckets[0].Auth; !reflect.DeepEqual(off, BucketAuth{}) {
 		t.Errorf("auth is off: %+v", off)
 	}
-	checkRefusals(t, "", []refusal{
+	checkRefusals(t, ttlLine, []refusal{
 		{
 			at + `{algorithm: HS256}`,
 			`6:5: buckets[0].auth.jwt: has no key: give secret, rsa_public_key_path, ecdsa_public_key_path, keys or jwks_url`,
@@ -166,7 +170,7 @@ func TestChallenge(t *testing.T) {
 		{"bearer", "enabled: true, " + keys, false},
 		{"bearer", "enabled: false", false},
 	} {
-		text := at + c.own + "}\n"
+		text := at + c.own + "}" + ttlLine
 		if c.top != "" {
 			text += "auth: {challenge: " + c.top + "}"
 		}
@@ -174,7 +178,7 @@ func TestChallenge(t *testing.T) {
 			t.Errorf("%q, %s: %t", c.top, c.own, got)
 		}
 	}
-	checkRefusals(t, "", []refusal{
+	checkRefusals(t, ttlLine, []refusal{
 		{
 			at + "enabled: true, challenge: bearer, " + keys + "}",
 			`4:36: buckets[0].auth.challenge: the bucket accepts no tokens: leave it out or say s3`,
@@ -376,7 +380,7 @@ func TestInheritedIssuerWithoutAConditionIsAWarning(t *testing.T) {
 		{"", "auth: {enabled: true, " + key + "}", 0},
 	} {
 		text := c.top + "buckets: [{name: pay, s3: {bucket: pay}, " + c.bucket + "}, {name: roll, s3: {bucket: roll}, " + c.bucket + "}]"
-		_, got, err := parse("f", []byte(text), environment(), thisHost)
+		_, got, err := parse("f", []byte(text+ttlLine), environment(), thisHost)
 		if err != nil || len(got) != c.want || c.want > 0 && !strings.Contains(got[1].Message, `the bucket "roll"`) {
 			t.Errorf("%s: got %v and %v, want %d warnings with their buckets' names", text, got, err, c.want)
 		}
@@ -389,7 +393,7 @@ func TestBucketIsNeverOpenByMistake(t *testing.T) {
 	const tokens = "\n" + tokensWithCondition
 	const nobody = `buckets[0].auth.enabled: nobody could come in: ` +
 		`give the jwt section, with enabled: true, or sigv4.keys, signed_urls.keys, certificates or s3 here`
-	checkRefusals(t, "", []refusal{
+	checkRefusals(t, ttlLine, []refusal{
 		{at + `auth: {enabled: true}`, `4:19: ` + nobody},
 		{at + `auth: {enabled: true}` + "\njwt: {enabled: false}", `4:19: ` + nobody},
 		{at + `auth: {enabled: true, jwt: {enabled: false}}` + tokens, `4:19: ` + nobody},
@@ -407,7 +411,8 @@ func TestBucketIsNeverOpenByMistake(t *testing.T) {
 	for text, want := range map[string]bool{
 		at + `auth: {enabled: true}` + tokens: true, at + `auth: {enabled: false}` + tokens: false,
 	} {
-		if c := mustParse(t, text, environment()); c.Buckets[0].Auth.Enabled != want || c.Buckets[0].Auth.JWT.Enabled != want {
+		c := mustParse(t, text+ttlLine, environment())
+		if c.Buckets[0].Auth.Enabled != want || c.Buckets[0].Auth.JWT.Enabled != want {
 			t.Errorf("%s: %+v", text, c.Buckets[0].Auth)
 		}
 	}

@@ -13,35 +13,35 @@ import (
 
 var update = flag.Bool("update", false, "update the tables in docs/reference/configuration.md, and testdata/defaults.yaml")
 
-// keysTable is a table in the manual with its two comments. The first names a section, or the
-// outcome of keys of Yatagarasu.
-var keysTable = regexp.MustCompile(`(?s)<!-- keys: ([^ ]+) -->\n.*?<!-- end of keys -->`)
+// keysTable is a table in the manual with the comment before it, which names its sections, separated by commas.
+var keysTable = regexp.MustCompile(`<!-- keys: ([^ ]+) -->\n(\n(\|.*\n)+)?`)
+
+const tableHead = "| setting | type | default | meaning |\n|---|---|---|---|\n"
 
 // The declarations of the keys generate the manual's tables: see -update.
 func TestManualIsCurrent(t *testing.T) {
 	is := readText(t, manual)
-	tables := map[string]bool{}
+	tables := map[string]string{} // by section
 	for _, m := range keysTable.FindAllStringSubmatch(is, -1) {
-		tables[m[1]] = true
+		for section := range strings.SplitSeq(m[1], ",") {
+			tables[section] = m[1]
+		}
 	}
 	rows := map[string][]string{}
-	for _, d := range withoutRepeats(declaredKeys()) {
+	isOld := func(d declared) bool { return d.outcome != current }
+	for _, d := range withPairsJoined(withoutRepeats(slices.DeleteFunc(declaredKeys(), isOld))) {
 		name := d.table(tables)
 		if name == "" {
 			t.Errorf("%s has no table for %s: add one with <!-- keys: SECTION -->", manual, d.path)
 		}
-		if d.doc == "" && d.outcome == current {
+		if d.doc == "" {
 			t.Errorf("%s has no description", d.path)
 		}
 		rows[name] = append(rows[name], d.row())
 	}
 	want := keysTable.ReplaceAllStringFunc(is, func(old string) string {
 		name := keysTable.FindStringSubmatch(old)[1]
-		head := heads[name]
-		if head == "" {
-			head = "| key | type | default | example | meaning |\n|---|---|---|---|---|\n"
-		}
-		return "<!-- keys: " + name + " -->\n\n" + head + strings.Join(rows[name], "") + "\n<!-- end of keys -->"
+		return "<!-- keys: " + name + " -->\n\n" + tableHead + strings.Join(rows[name], "")
 	})
 	if is == want {
 		return
@@ -74,7 +74,37 @@ func withoutRepeats(all []declared) (rows []declared) {
 			at[block], rows = len(rows), append(rows, declared{path: block + "…", live: d.live})
 		}
 		names[block] = append(names[block], "`"+strings.TrimPrefix(d.path, block)+"`")
-		rows[at[block]].doc = fmt.Sprintf("As in `%s`: %s", strings.TrimSuffix(sharedBlocks[block], "."), strings.Join(names[block], ", "))
+	}
+	for block, i := range at {
+		rows[i].doc = repeatedText(sharedBlocks[block], names[block], all)
+	}
+	return rows
+}
+
+// repeatedText describes keys that repeat those of the block first. It names them unless they are all of that block.
+func repeatedText(first string, names []string, all []declared) string {
+	text := "As in `" + strings.TrimSuffix(first, ".") + "`"
+	isMissing := func(d declared) bool {
+		name, ok := strings.CutPrefix(d.path, first)
+		return ok && !slices.Contains(names, "`"+name+"`")
+	}
+	if slices.ContainsFunc(all, isMissing) {
+		return text + ": " + strings.Join(names, ", ")
+	}
+	return text
+}
+
+// secondOfPair matches the description of a key that only completes the one before it.
+var secondOfPair = regexp.MustCompile("^(Reads `\\w+` from a file instead|The matching secret key)$")
+
+// withPairsJoined gives a secret and its file one row, and likewise an access key and its secret key.
+func withPairsJoined(all []declared) (rows []declared) {
+	for _, d := range all {
+		if secondOfPair.MatchString(d.doc) && rows[len(rows)-1].live == d.live {
+			rows[len(rows)-1].path += "`, `" + d.path
+			continue
+		}
+		rows = append(rows, d)
 	}
 	return rows
 }
@@ -88,18 +118,11 @@ func (d *declared) repeatedBlock(all []declared) string {
 			return o.path == first+name && o.doc == d.doc && o.kind == d.kind && o.required == d.required &&
 				(o.initial == d.initial || isInherited)
 		}
-		if ok && d.outcome == current && slices.ContainsFunc(all, isSame) {
+		if ok && slices.ContainsFunc(all, isSame) {
 			return block
 		}
 	}
 	return ""
-}
-
-// heads are the heads of the tables for keys of Yatagarasu.
-var heads = map[string]string{
-	"moved":   "| key | example | is here |\n|---|---|---|\n",
-	"ignored": "| key | example | no effect because |\n|---|---|---|\n",
-	"refused": "| key | accepted | why |\n|---|---|---|\n",
 }
 
 // declared is a key with its path in the file. [] stands for the elements of a list.
@@ -134,59 +157,61 @@ func declaredIn(path string, keys keys, live bool) (all []declared) {
 	return all
 }
 
-// table returns the name of a key's table: the longest one that its path begins with.
-func (d *declared) table(tables map[string]bool) string {
-	if d.outcome != current {
-		return map[outcome]string{movedKey: "moved", ignoredKey: "ignored", refusedKey: "refused"}[d.outcome]
-	}
+// table returns the name of a key's table: that of the longest section that its path begins with.
+func (d *declared) table(tables map[string]string) string {
 	best := ""
-	for _, name := range slices.Sorted(maps.Keys(tables)) {
-		if strings.HasPrefix(d.path, name+".") || strings.HasPrefix(d.path, name+"[].") {
-			best = name
+	for _, section := range slices.Sorted(maps.Keys(tables)) {
+		if strings.HasPrefix(d.path, section+".") || strings.HasPrefix(d.path, section+"[].") {
+			best = tables[section]
 		}
 	}
 	return best
 }
 
 func (d *declared) row() string {
-	example := ""
-	if d.example != "" {
-		example = "`" + d.example + "`"
-	}
-	if d.outcome != current {
-		return fmt.Sprintf("| `%s` | %s | %s |\n", d.path, example, d.reason())
-	}
-	initial, kind, restart := d.initial, d.kind, " *restart*"
-	if d.required {
+	initial, kind, restart, meaning := d.initial, d.kind, " *restart*", d.doc
+	switch {
+	case d.required:
 		initial = "required"
+	case initial == "none":
+		initial = ""
 	}
 	if d.live {
 		restart = ""
 	}
 	if kind == "true or false" {
-		kind, example = "boolean", ""
+		kind = "boolean"
 	}
-	return fmt.Sprintf("| `%s`%s | %s | %s | %s | %s |\n", d.path, restart, kind, initial, example, d.doc)
+	if d.needsExample() {
+		meaning += ". Example: `" + d.example + "`"
+	}
+	return fmt.Sprintf("| `%s`%s | %s | %s | %s |\n", d.path, restart, kind, initial, meaning)
 }
 
-// reason returns the last column for a key of Yatagarasu: the key to use or the reason, and the
-// description.
-func (d *declared) reason() string {
-	use := d.use
-	if strings.HasPrefix(use, ".") {
-		use = d.path[:strings.LastIndex(d.path, ".")] + use
+// openKinds matches the types that do not say how to write a value.
+var openKinds = regexp.MustCompile(`^(map |expression|condition|pattern|bitrate|code or class)`)
+
+// openKeys matches the keys whose text has a form of its own.
+var openKeys = regexp.MustCompile(`(\.(glob|join|opa_policy_path|allowed_origins)|rules\[]\.match|` +
+	`s3\.(endpoint|prefix)|^jwt\.claims(\[]\.(claim|path))?)$`)
+
+// needsExample reports whether the manual shows the key's example. The others are only tested.
+func (d *declared) needsExample() bool {
+	isOpenURL := d.kind == "URL" && !strings.HasPrefix(d.initial, "`")
+	return d.example != "" && (isOpenURL || openKinds.MatchString(d.kind) || openKeys.MatchString(d.path))
+}
+
+// The manual has no table of Yatagarasu's keys, so the node must name each one that it ignores or refuses.
+func TestOldKeysWithoutEffectAreNamed(t *testing.T) {
+	for _, d := range declaredKeys() {
+		value := map[outcome]string{ignoredKey: d.example, refusedKey: "false"}[d.outcome]
+		if value == "" {
+			continue
+		}
+		_, warnings, err := parse("f", fileOf(t, d.path, value), docsEnvironment(), thisHost)
+		got, want := fmt.Sprint(warnings, err), strings.ReplaceAll(d.path, "[]", "[0]")+":"
+		if !strings.Contains(got, want) || strings.Contains(got, "unknown key") {
+			t.Errorf("got %s, want a message about %s", got, want)
+		}
 	}
-	var parts []string
-	switch {
-	case use != "" && d.outcome == movedKey:
-		parts = append(parts, "`"+use+"`")
-	case use != "":
-		parts = append(parts, "Not a key: use "+use)
-	case d.why != "":
-		parts = append(parts, strings.ToUpper(d.why[:1])+d.why[1:])
-	}
-	if d.doc != "" {
-		parts = append(parts, d.doc)
-	}
-	return strings.Join(parts, ". ")
 }

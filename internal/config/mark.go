@@ -61,7 +61,7 @@ func (m *Mark) keys() keys {
 		key("tile_spacing", units(&m.TileSpacing, 1, mark.DefaultTileSpacing, 0, longestSide), "40",
 			"Pixels between repeated marks"),
 		key("text", text(&m.Text, checked("text", markTextProblem), "").as("", "required for `text`"),
-			`"© Example {{date}}"`, "One line, with [variables](../features/images.md#variables)"),
+			`"© Example {{date}}"`, "One line, with [variables](../features/images.md#variables-in-a-watermark)"),
 		key("font_size", fontSize.shownIf(func() bool { return isText() && m.Scale == 0 }), "48",
 			"The text's height in pixels"),
 		key("color", text(&m.Color, colour, mark.DefaultColor).shownIf(isText), `"#FC0"`, "The text's colour"),
@@ -70,7 +70,7 @@ func (m *Mark) keys() keys {
 			"An `https://` URL, or `s3://NAME/key` in a configured bucket"),
 		key("width", integer(&m.Width, 0, 4096).as("", "the image's own"), "120",
 			"Width in pixels. One side alone keeps the aspect ratio"),
-		key("height", integer(&m.Height, 0, 4096).as("", "the image's own"), "40", "Its height"),
+		key("height", integer(&m.Height, 0, 4096).as("", "the image's own"), "40", "Height in pixels"),
 	}
 }
 

@@ -35,7 +35,7 @@ func warnNotifications(events *section, buckets []*section, c *Config) {
 		isThere := func(p object.StoreView) bool { return p.Store == sender }
 		if endpoint != "" && !slices.ContainsFunc(places, isThere) {
 			s.doc.warn(s.where("endpoint"), "%s: no bucket is at %s, so its notifications give streams a reset "+
-				"without names: write it as in the buckets' s3.endpoint", s.key("endpoint"), endpoint)
+				"without keys: write it as in the buckets' s3.endpoint", s.key("endpoint"), endpoint)
 		}
 	}
 	warnUnknown(events.section("webhook"), c.Events.WebhookEndpoint)
@@ -46,7 +46,7 @@ func warnNotifications(events *section, buckets []*section, c *Config) {
 	for i, s := range buckets {
 		if b := &c.Buckets[i]; b.Events && missing != "" && places.IsAmbiguous(b.Name) {
 			s.doc.warn(s.where("events"), "%s: a notification names only a bucket, and several endpoints "+
-				"could be meant, so the streams of %q get a reset without names: name the sender in %s",
+				"could be meant, so the streams of %q get a reset without keys: name the sender in %s",
 				s.key("events"), b.Name, missing)
 		}
 	}

@@ -25,10 +25,10 @@ func TestAmbiguousNotificationsGiveAWarning(t *testing.T) {
 			"auth: {enabled: false}}", "", ""},
 	} {
 		text := "node: {name: rook, data_dir: /data}\nevents: {" + c.events + "}\nbuckets: [" + c.buckets + "]"
-		_, warnings, err := Parse("test", []byte(text), func(string) (string, bool) { return "", false })
+		_, warnings, err := Parse("test", []byte(text+ttlLine), func(string) (string, bool) { return "", false })
 		var got []string
 		for _, w := range warnings {
-			if strings.Contains(w.Message, "reset without names") {
+			if strings.Contains(w.Message, "reset without keys") {
 				got = append(got, w.Message)
 			}
 		}

@@ -21,7 +21,7 @@ const (
 func moved(newer string, v value) value {
 	read := v.read
 	v = v.input().as("", "none")
-	v.outcome, v.use = movedKey, newer
+	v.outcome = movedKey
 	v.read = func(s *section, key string) {
 		if other, name := s.find(newer); s.has(key) && other.has(name) {
 			s.doc.fail(s.keyAt(key), "%s: %s says the same (line %d): give one of them",
@@ -34,12 +34,12 @@ func moved(newer string, v value) value {
 
 // ignored accepts any value with a warning.
 func ignored(why string) value {
-	return value{outcome: ignoredKey, why: why, read: func(s *section, key string) { s.unused(key, why) }}
+	return value{outcome: ignoredKey, read: func(s *section, key string) { s.unused(key, why) }}
 }
 
 // alwaysOn is a switch that has no effect. Turning it off gives a warning.
 func alwaysOn(why string) value {
-	return value{outcome: ignoredKey, why: why, schema: schema{"type": "boolean"}, read: func(s *section, key string) {
+	return value{outcome: ignoredKey, schema: schema{"type": "boolean"}, read: func(s *section, key string) {
 		if !s.isOn(key, true) {
 			s.doc.warn(s.where(key), "%s: has no effect: %s", s.key(key), why)
 		}
@@ -48,7 +48,7 @@ func alwaysOn(why string) value {
 
 // mustBeOn is a switch that gives an error if it is off.
 func mustBeOn(why string) value {
-	return value{outcome: refusedKey, why: why, schema: schema{"const": true}, read: func(s *section, key string) {
+	return value{outcome: refusedKey, schema: schema{"const": true}, read: func(s *section, key string) {
 		if !s.isOn(key, true) {
 			s.fail(key, "%s", why)
 		}
@@ -61,7 +61,7 @@ func mustBeOff(why string) value {
 	off := schema{
 		"type": "object", "properties": schema{"enabled": schema{"const": false}}, "required": []string{"enabled"},
 	}
-	return value{outcome: refusedKey, why: why, schema: off, read: func(s *section, key string) {
+	return value{outcome: refusedKey, schema: off, read: func(s *section, key string) {
 		sub := s.section(key)
 		if !sub.given || sub.off {
 			return
@@ -78,7 +78,7 @@ func mustBeOff(why string) value {
 
 // instead gives an error that names the key to use, as moved does.
 func instead(use string) value {
-	return value{outcome: refusedKey, use: use, read: func(s *section, key string) {
+	return value{outcome: refusedKey, read: func(s *section, key string) {
 		use := use
 		if own, isOwn := strings.CutPrefix(use, "."); isOwn {
 			use = s.key(own)

@@ -20,6 +20,12 @@ func (o *S3) locations() []*Location {
 	return all
 }
 
+// IsPlainHTTP reports whether the node reads from an S3 API without TLS, at any of the bucket's locations.
+func (o *S3) IsPlainHTTP() bool {
+	isPlain := func(l *Location) bool { return strings.HasPrefix(strings.ToLower(l.Endpoint), "http://") }
+	return !o.WebServer && slices.ContainsFunc(o.locations(), isPlain)
+}
+
 // Store returns the name of the location's store, as object.StoreOf does.
 func (o *Location) Store() string { return object.StoreOf(o.Endpoint, o.Region) }
 
@@ -53,19 +59,32 @@ func (b *Bucket) sharesKeysWith(other *Bucket) bool {
 	return strings.HasPrefix(b.S3.Prefix, other.S3.Prefix) || strings.HasPrefix(other.S3.Prefix, b.S3.Prefix)
 }
 
-// isProtectedFrom reports whether the bucket "*" would bypass b's watermarks or the hooks that deny or transform, or
-// needs no credentials and would bypass another rule of b.
+// isProtectedFrom reports whether the bucket "*" would bypass b's watermarks, the hooks that deny or transform, or
+// a rule of b for who may read.
 func (b *Bucket) isProtectedFrom(every *Bucket) bool {
-	filters := len(b.IPFilter.Allow)+len(b.IPFilter.Block) > 0 && !reflect.DeepEqual(b.IPFilter, every.IPFilter)
 	marks := len(b.Images.Watermarks) > 0 && !b.hasMarksOf(every)
 	hooks := len(b.guardingHooks()) > 0 && !b.hasGuardingHooksOf(every)
-	return b != every && (marks || hooks ||
-		!every.Auth.isRequired() && (b.Auth.isRequired() || b.OPA != nil || b.OpenFGA != nil || filters))
+	return b != every && (marks || hooks || b.mayRefuseClientsOf(every))
 }
 
+// mayRefuseClientsOf reports whether the bucket "*" would bypass a rule of b for who may read.
+func (b *Bucket) mayRefuseClientsOf(every *Bucket) bool {
+	filters := len(b.IPFilter.Allow)+len(b.IPFilter.Block) > 0 && !sameFilter(b.IPFilter, every.IPFilter)
+	hasPolicy := b.OPA != nil || b.OpenFGA != nil
+	switch {
+	case !every.Auth.isRequired():
+		return b.Auth.isRequired() || hasPolicy || filters
+	case every.Auth.S3.Enabled: // its clients have rights of their own at S3
+		return false
+	}
+	otherPolicy := hasPolicy && !reflect.DeepEqual(b.Authorization, every.Authorization)
+	return b.Auth.isRequired() && (!b.hasAuthOf(every) || otherPolicy || filters)
+}
+
+func (b *Bucket) hasAuthOf(other *Bucket) bool { return sameAuth(b.Auth, other.Auth) }
+
 func (b *Bucket) hasMarksOf(other *Bucket) bool {
-	return slices.EqualFunc(b.Images.Watermarks, other.Images.Watermarks,
-		func(own, others Watermark) bool { return reflect.DeepEqual(own, others) })
+	return slices.EqualFunc(b.Images.Watermarks, other.Images.Watermarks, sameWatermark)
 }
 
 // guardingHooks returns the hooks that keep objects from clients.
@@ -101,17 +120,16 @@ func (b *Bucket) hides(at *Location, every *Bucket) bool {
 
 // otherRules returns the keys in which the access rules of two buckets differ.
 func (b *Bucket) otherRules(other *Bucket) (names []string) {
-	own, others := b.Auth, other.Auth
-	own.Challenge, others.Challenge = Challenge{}, Challenge{} // only the form of a refusal
 	for _, rule := range []struct {
 		name    string
 		differs bool
 	}{
-		{"auth", !reflect.DeepEqual(own, others)},
+		{"auth", !b.hasAuthOf(other)},
 		{"authorization", !reflect.DeepEqual(b.Authorization, other.Authorization)},
-		{"ip_filter", !reflect.DeepEqual(b.IPFilter, other.IPFilter)},
+		{"ip_filter", !sameFilter(b.IPFilter, other.IPFilter)},
 		{"anonymous_lists", b.AnonymousLists != other.AnonymousLists},
 		{"anonymous_versions", b.AnonymousVersions != other.AnonymousVersions},
+		{"token_versions", b.TokenVersions != other.TokenVersions},
 		{"writes", b.Writes != other.Writes},
 		{"passthrough", b.Passthrough != other.Passthrough},
 		{"images.watermarks", !b.hasMarksOf(other) && (b.showsMarked(other) || other.showsMarked(b))},
@@ -128,6 +146,7 @@ func (b *Bucket) otherRules(other *Bucket) (names []string) {
 // sections are those of c.Buckets.
 func warnOverlaps(sections []*section, c *Config) {
 	every, views := c.Bucket(object.Every), c.Views()
+	reported := map[string]bool{} // the hidden S3 buckets that have a warning
 	for i, s := range sections {
 		b := &c.Buckets[i]
 		if b == every {
@@ -140,7 +159,13 @@ func warnOverlaps(sections []*section, c *Config) {
 				}
 			}
 			switch {
-			case every == nil, !object.IsBucketName(at.Bucket), c.Bucket(at.Bucket) != every, views.Hides(at.Bucket):
+			case every == nil, !object.IsBucketName(at.Bucket), c.Bucket(at.Bucket) != every:
+			case views.Hides(at.Bucket):
+				locksOut := every.Auth.isRequired() && b.hides(at, every) && b.mayRefuseClientsOf(every)
+				if locksOut && !reported[at.Bucket] {
+					reported[at.Bucket] = true
+					b.warnLockout(s, at, every)
+				}
 			case at.server() == every.S3.server():
 				b.warnOverlap(s, at, every, "")
 			case b.isProtectedFrom(every): // two endpoints may lead to one server
@@ -149,6 +174,14 @@ func warnOverlaps(sections []*section, c *Config) {
 		}
 	}
 	warnProtected(sections, c)
+}
+
+// warnLockout is for an S3 bucket that even the clients with credentials for "*" cannot read.
+func (b *Bucket) warnLockout(s *section, at *Location, every *Bucket) {
+	s.doc.warn(s.where("name"),
+		`%s: "*" hides the S3 bucket %s, because the bucket %q shows it with different %s: `+
+			`clients of "*" get NoSuchBucket. If they need it, add an entry with name: %[2]s and the auth of "*"`,
+		s.path, at.Bucket, b.Name, strings.Join(b.otherRules(every), ", "))
 }
 
 // shows reports whether the bucket or one of its replicas is the S3 bucket at a location.

@@ -37,8 +37,8 @@ func (p *Prices) keys() keys {
 			"internet",
 			"[Sets](../guide/savings.md#your-prices) `egress_per_gb`, `fetch_per_gb` and `serve_per_gb`"),
 		key("currency", text(&p.Currency, plainText, "USD"), "EUR", "A label for all prices"),
-		price("get_per_1000", &p.GetPer1000, 0.0004, "0.00043", "1,000 GETs and HEADs of S3"),
-		price("list_per_1000", &p.ListPer1000, 0.005, "0.0054", "1,000 lists of S3"),
+		price("get_per_1000", &p.GetPer1000, 0.0004, "0.00043", "1,000 GETs and HEADs at S3"),
+		price("list_per_1000", &p.ListPer1000, 0.005, "0.0054", "1,000 listings at S3"),
 		price("kms_per_10000", &p.KMSPer10000, 0, "0.03",
 			"10,000 KMS requests. SSE-KMS without bucket keys costs one per GET and HEAD"),
 		price("egress_per_gb", &p.EgressPerGB, 0, "0.05", "From S3 to readers, without Rookery"),
@@ -68,6 +68,6 @@ type Savings struct {
 func (s *Savings) keys() keys {
 	return keys{
 		key("prefix_depth", integer(&s.PrefixDepth, 1, 8), "2",
-			"Folder levels by which savings are grouped: with 2, `img/2026/a/b.png` counts for `img/2026/`"),
+			"Prefix levels by which savings are grouped: with 2, `img/2026/a/b.png` counts for `img/2026/`"),
 	}
 }

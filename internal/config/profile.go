@@ -60,7 +60,10 @@ var tableFileNames = []string{
 // what is cached. The bucket's own keys are read afterwards.
 func (b *Bucket) applyProfile(*section) {
 	f, before := &b.Freshness, b.Freshness
-	f.IsPreset, f.HasDefault = true, true
+	f.IsPreset, f.Basis = true, object.Fallback
+	if before.Basis == object.Unstated { // objects whose headers S3 will change keep the built-in TTL
+		before.Basis = object.Fallback
+	}
 	if b.Profile != exclusiveProfile && b.Profile != immutableProfile { // these inherit stale_if_error
 		f.HasStaleIfError = true
 	}
@@ -84,13 +87,13 @@ func (b *Bucket) applyProfile(*section) {
 // warnLongLists warns of lists that are cached for so long that acting on one is dangerous.
 func (b *Bucket) warnLongLists(s *section) {
 	usual := longSharedLists
-	if b.Profile == exclusiveProfile {
+	if b.Profile == exclusiveProfile || b.Profile == followedProfile {
 		usual = exclusiveLists
 	}
 	if b.Lists > usual {
-		s.doc.warn(s.keyAt("cache"), "%s: cache.lists is above %.0f minutes. A cached list misses what other "+
+		s.doc.warn(s.keyAt("cache"), "%s: cache.lists is above %.0f minutes. A cached listing misses what other "+
 			"writers and lifecycle rules have changed at S3, so no tool should commit, back up or delete by these "+
-			"lists", s.name(), usual.Minutes())
+			"listings", s.name(), usual.Minutes())
 	}
 }
 
@@ -100,7 +103,7 @@ func (b *Bucket) warnUnprefetched(s *section) {
 	if b.Profile == lakehouseProfile && b.Prefetch && !hasOwnRules && b.Freshness.Lifetime(&object.Info{}).Fresh == 0 {
 		s.doc.warn(s.keyAt("cache"), "%s: with cache.profile: lakehouse, cache.prefetch covers only the files of "+
 			"tables. Other objects, such as Zarr chunks, are revalidated for each read and never prefetched. If they "+
-			"do not change, give them a lifetime in cache.rules", s.name())
+			"do not change, give them a TTL in cache.rules", s.name())
 	}
 }
 
@@ -121,8 +124,10 @@ func (c *Config) OwnLifetimes(b *Bucket) (keys []string) {
 		base.applyProfile(nil)
 	}
 	own, inherited := &b.Freshness, &base.Freshness
+	hasOwnTTL := own.Default != inherited.Default || own.Basis != inherited.Basis
 	for key, differs := range map[string]bool{
-		"freshness.default":        own.Default != inherited.Default,
+		"ttl":                      hasOwnTTL && own.Basis == object.UpperBound,
+		"freshness.default":        hasOwnTTL && own.Basis != object.UpperBound,
 		"freshness.override.fresh": !reflect.DeepEqual(own.Override.Fresh, inherited.Override.Fresh),
 		"freshness.on_head":        own.OnHead != inherited.OnHead,
 		"freshness.negative_404":   own.NotFound != inherited.NotFound,
@@ -151,7 +156,12 @@ func lakehousePolicies(base Freshness) (pointer, tableFile Freshness) {
 	pointer, tableFile = base, base
 	pointer.NotFound, pointer.Forbidden = 0, 0
 	pointer.Max = object.Windows{Fresh: &zero, StaleWhileRevalidate: &zero, StaleIfError: &zero}
-	tableFile.Default = tableFileLifetime
+	if base.Basis != object.UpperBound || base.Default > tableFileLifetime {
+		tableFile.Default = tableFileLifetime
+	}
+	if base.Basis == object.Unstated {
+		tableFile.Basis = object.Fallback
+	}
 	return pointer, tableFile
 }
 
@@ -203,13 +213,12 @@ func (b *Bucket) IsFollowed() bool { return b.Profile == followedProfile }
 // IsStrict reports whether the bucket has the profile strict.
 func (b *Bucket) IsStrict() bool { return b.Profile == strictProfile }
 
-// LacksLifetime reports whether no lifetime is chosen for a name, so that S3 confirms each read of an S3 client.
-func (b *Bucket) LacksLifetime(name string) bool {
-	return !b.Rules.For(name, &b.Freshness).HasChosenLifetime()
+// HasPolicy reports whether a condition holds for the freshness settings of some names.
+func (b *Bucket) HasPolicy(holds func(*Freshness) bool) bool {
+	ofRule := func(r object.FreshnessRule) bool { return holds(&r.Freshness) }
+	others := b.FreshnessOf("") // a rule for all names replaces the bucket's own settings
+	return holds(others) || slices.ContainsFunc(b.Rules, ofRule)
 }
 
-// MayLackLifetime reports whether LacksLifetime may hold for some name.
-func (b *Bucket) MayLackLifetime() bool {
-	lacks := func(r object.FreshnessRule) bool { return !r.HasChosenLifetime() }
-	return !b.Freshness.HasChosenLifetime() || slices.ContainsFunc(b.Rules, lacks)
-}
+// FreshnessOf returns the freshness settings for a name.
+func (b *Bucket) FreshnessOf(name string) *Freshness { return b.Rules.For(name, &b.Freshness) }

@@ -51,15 +51,15 @@ func (r *Retry) keys() keys {
 	return keys{
 		key("max_attempts", integer(&r.MaxAttempts, 3, 10), "5",
 			"Total attempts after a 5xx or no response. "+
-				"[Retries](s3-failures.md) are limited to a fifth of the bucket's requests, plus ten"),
+				"[Retries](../guide/operations.md#when-s3-fails) are limited to a fifth of the bucket's requests, plus ten"),
 		key("max_refused_attempts",
 			integer(&r.MaxRefusedAttempts, 12, 12).as("", "`12`, or `max_attempts` if that is set"),
-			"6", "Total attempts up to which a [throttled read](s3-failures.md#when-s3-throttles) waits for its turn"),
+			"6", "Total attempts up to which a [throttled read](../guide/operations.md#retries-throttling-and-hedged-requests) waits for its turn"),
 		key("initial_backoff_ms", units(&r.InitialBackoff, time.Millisecond, 100, 1, 60_000), "50",
 			"Longest random wait before the first retry; it then doubles. "+
 				"The node obeys a `Retry-After` of up to 3 s, and forwards a longer one"),
 		key("max_backoff_ms", units(&r.MaxBackoff, time.Millisecond, 1000, 1, 60_000), "500",
-			"Caps the random wait, except for [resumed downloads](s3-failures.md#downloads-that-have-begun)"),
+			"Caps the random wait, except for [resumed downloads](../guide/operations.md#when-s3-fails)"),
 	}
 }
 
@@ -81,15 +81,13 @@ func (r *Retry) check(s *section) {
 func (b *Breaker) keys() keys {
 	return keys{
 		key("failure_threshold", integer(&b.FailureThreshold, 5, 10000), "10",
-			"Different keys that must fail in a row to [open the breaker](../guide/operations.md#when-s3-fails). "+
-				"A throttled prefix or failed probe counts as one key"),
+			"Different keys that must fail in a row to [open the breaker](../guide/operations.md#when-s3-fails)"),
 		key("success_threshold", integer(&b.SuccessThreshold, 2, 10000), "1",
 			"Successful trials that close the breaker"),
 		key("timeout_seconds", units(&b.Timeout, time.Second, 60, 1, 3600), "30",
-			"Wait before the trials. Probes, one a second, may shorten it"),
+			"Longest wait before the trial requests"),
 		key("half_open_max_requests", integer(&b.HalfOpenRequests, 3, 10000), "1",
-			"Concurrent trials, with keys that have not failed. A failure reopens the breaker. While probes "+
-				"succeed and no other replica is healthy, all reads pass and failures do not reopen it"),
+			"Concurrent trial requests. A failed one normally reopens the breaker"),
 	}
 }
 
@@ -102,7 +100,7 @@ func (h *Hedge) keys() keys {
 		key("enabled", enabled, "true",
 			"Duplicate a request whose headers are late, or whose small body pauses. A `hedge` section implies `true`"),
 		key("quantile", share(&h.Quantile, 0.95), "0.99",
-			"A request is duplicated once it is slower than this share of the last 128"),
+			"A request is duplicated once it is slower than this share of recent ones"),
 		key("max_extra", share(&h.MaxExtra, 0.05), "0.02",
 			"Largest share of duplicated requests"),
 	}

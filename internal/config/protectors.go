@@ -127,7 +127,7 @@ func warnProtected(sections []*section, c *Config) {
 			if p.Bucket != last && (p.Marks && !marksAll || p.Enforces && !transformsAll) {
 				s.doc.warn(s.where("name"),
 					"%s: the bucket %q answers 403 for the keys at S3 that %q marks or transforms, "+
-						"unless it has such a rule for them too. Its own rules see names without its s3.prefix",
+						"unless it has such a rule for them too. Its own rules see keys without its s3.prefix",
 					s.path, b.Name, p.Name)
 			}
 			last = p.Bucket

@@ -38,7 +38,7 @@ func TestAnOpenBucketWithoutRulesMustShowNoProtectedKey(t *testing.T) {
 	} {
 		text := fmt.Sprintf(`buckets: [{name: a, s3: {bucket: s, prefix: site/}, %s},
   {name: b, s3: {bucket: s, prefix: %s}, auth: {enabled: false}}]`, testkit.Stated(c.rules), c.prefix)
-		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+		_, warnings, err := parse("f", []byte(text+ttlLine), environment(), thisHost)
 		all := fmt.Sprint(err, warnings)
 		if (err != nil) != c.isRefused || strings.Contains(all, "gives them to everybody") != c.isRefused ||
 			!c.isRefused && (strings.Contains(all, "403") || strings.Contains(all, "watermarks")) {
@@ -62,7 +62,7 @@ func TestWarningOfKeysThatGet403(t *testing.T) {
 		bucket("b", "}, ip_filter: {allowlist: [192.0.2.0/24]}", "x/*"): false,
 	} {
 		text := "buckets: [" + bucket("a", "}", "paid/*") + ", " + second + "]\n" + noProxies
-		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+		_, warnings, err := parse("f", []byte(text+ttlLine), environment(), thisHost)
 		if err != nil || strings.Contains(fmt.Sprint(warnings), `"b" answers 403 for the keys at S3 that "a" marks`) != want {
 			t.Errorf("%s: %v, %v", second, err, warnings)
 		}

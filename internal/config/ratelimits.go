@@ -37,13 +37,13 @@ func (l *RateLimit) keys(whose string) keys {
 	return keys{
 		key("requests_per_second", integer(&l.Requests, 0, mostPerSecond), "500",
 			"Requests of "+whose+". Further ones get 429"),
-		key("burst", integer(&l.Burst, 0, mostPerSecond).as("", "as many as a second's"), "1000",
+		key("burst", integer(&l.Burst, 0, mostPerSecond).as("", "`requests_per_second`"), "1000",
 			"Requests at once after a pause"),
 		key("window", duration(&l.Window, 0, time.Second, time.Hour), "10s",
 			"Replaces `burst`: the rate must hold over every period of this length"),
 		key("bytes_per_second", size(&l.Bytes, 0, 1, math.MaxInt64), "50MiB",
-			"Bytes of responses and uploads. Bodies go at full speed, but new requests are refused "+
-				"while the excess is above one second's bytes, or one `window`'s"),
+			"Bytes of responses and uploads. Bodies are not slowed down. Instead, new requests are "+
+				"refused while the excess is above the allowance for one second, or for one `window`"),
 	}
 }
 

@@ -12,6 +12,7 @@ server:
   rate_limits:
     total: {requests_per_second: 500, burst: 2000, bytes_per_second: 1GiB}
     per_address: {requests_per_second: 2, window: 30s}
+cache: {ttl: 1h}
 buckets:
   - name: b
     auth: {enabled: false}

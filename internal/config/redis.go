@@ -103,7 +103,7 @@ func (r *Redis) keys() keys {
 		"Encrypts and authenticates records. 32 characters or more. Required, unless `without_secret` is set"),
 		&r.SecretFile, "/secrets/redis-secret"), keys{
 		key("without_secret", boolean(&r.Unsealed, false).shownIf(func() bool { return r.Unsealed }), "true",
-			"Accept that anybody who reaches Redis can [forge objects](../features/tiers.md#without-a-secret). "+
+			"Accept that anybody who reaches Redis can [forge objects](../features/redis.md#without-a-secret). "+
 				"Only open buckets then use Redis"),
 		key("prefix", text(&r.Prefix, plainText, "rookery:"), `"shop:"`, "Prefix of Redis keys"),
 		key("ttl", duration(&r.TTL, 24*time.Hour, time.Second, longest), "7d",

@@ -9,7 +9,8 @@ import (
 )
 
 func parseRedis(section, more string) (*Config, []Warning, error) {
-	text := "node: {name: n}\ncache: {redis: " + section + "}\nbuckets: [{name: b, s3: {bucket: b}, " + testkit.Stated(more) + "}]\n"
+	text := "node: {name: n}\ncache: {ttl: 1h, redis: " + section + "}\n" +
+		"buckets: [{name: b, s3: {bucket: b}, " + testkit.Stated(more) + "}]\n"
 	return Parse("test", []byte(text+noProxies), docsEnvironment())
 }
 

@@ -11,7 +11,10 @@ import (
 type refusal struct{ text, want string }
 
 // oneBucket completes a file without buckets.
-const oneBucket = "\nbuckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}}]\n"
+const oneBucket = "\nbuckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, cache: {ttl: 1h}}]\n"
+
+// ttlLine ends a file, and states the freshness of all its buckets.
+const ttlLine = "\ncache: {ttl: 1h}\n"
 
 func thisHost() (string, error) { return "this-host-0", nil }
 

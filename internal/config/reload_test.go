@@ -11,6 +11,7 @@ import (
 const before = `
 node: {name: rook-0}
 admin: {token: one}
+cache: {ttl: 1h}
 buckets:
   - {name: a, s3: {bucket: a, access_key: AK, secret_key: SK}, auth: {enabled: false}}
   - {auth: {enabled: false}, name: b, s3: {bucket: b}}
@@ -38,7 +39,8 @@ func TestCompare(t *testing.T) {
 				"buckets.b.path_prefix", "buckets.b.s3.bucket", "buckets.b.s3.connection_pool_size",
 				"buckets.b.s3.connection_pool_counts_bodies", "buckets.b.s3.connection_pool_grows", "buckets.b.s3.retry.max_attempts",
 				"buckets.b.s3.retry.max_refused_attempts",
-				"buckets.b.s3.hedge.enabled", "buckets.b.cache.freshness.default", "buckets.b.cache.freshness.negative_404",
+				"buckets.b.s3.hedge.enabled", "buckets.b.cache.ttl",
+				"buckets.b.cache.freshness.default", "buckets.b.cache.freshness.negative_404",
 				"buckets.b.cache.tag_header", "buckets.b.cache.identity",
 			},
 			nil,
@@ -57,8 +59,9 @@ func TestCompare(t *testing.T) {
 		},
 		"keys that need a restart": {
 			[]string{
+				"ttl: 1h", "ttl: 1h, memory: 1GiB",
 				"node: {name: rook-0}", "node: {name: rook-1, zone: z}\nserver: {port: 81, domain: d}\n" +
-					"cache: {memory: 1GiB}\nlog: {level: debug, format: json}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}",
+					"log: {level: debug, format: json}\ncluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}",
 			},
 			[]string{"server.domain", "server.max_concurrent_requests", "log.level"},
 			[]string{"node.name", "node.zone", "server.port", "cluster.gossip_key", "cache.memory", "log.format"},
@@ -76,8 +79,8 @@ func TestCompare(t *testing.T) {
 // A bucket's origin ID depends only on the bucket and the prefix at S3, or on cache.identity and the prefix.
 func TestOriginID(t *testing.T) {
 	originID := func(s3, cache string) uint64 {
-		c := mustParse(t, "node: {name: n}\nbuckets: [{name: x, auth: {enabled: false}, s3: {"+s3+"}, cache: {"+cache+"}}]", environment())
-		return c.Buckets[0].OriginID()
+		text := "buckets: [{name: x, auth: {enabled: false}, s3: {" + s3 + "}, cache: {" + cache + "}}]" + ttlLine
+		return mustParse(t, text, environment()).Buckets[0].OriginID()
 	}
 	first := originID("bucket: b, endpoint: \"http://one\"", "")
 	for name, other := range map[string]uint64{
@@ -124,6 +127,12 @@ func TestEveryFieldHasAKey(t *testing.T) {
 	delete(fields, "Config.Cache.Freshness.TrustsClients")
 	delete(fields, "Bucket.Freshness.MayResolvePaths") // the node sets it by its stores
 	delete(fields, "Config.Cache.Freshness.MayResolvePaths")
+	delete(fields, "Bucket.Freshness.IsSuspended") // the node sets it while a followed bucket gets no events
+	delete(fields, "Config.Cache.Freshness.IsSuspended")
+	delete(fields, "Bucket.Freshness.Basis") // it belongs to both ttl and default: see TestStatingATTLIsAChange
+	delete(fields, "Config.Cache.Freshness.Basis")
+	// The node sets it when a bucket gets a TTL.
+	maps.DeleteFunc(fields, func(path string, _ reflect.Value) bool { return strings.Contains(path, ".TTLFrom") })
 	for path, field := range fields {
 		kept := reflect.ValueOf(field.Interface())
 		field.Set(another(t, field))

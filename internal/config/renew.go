@@ -36,6 +36,11 @@ func (f SecretFiles) ReadWhole() (now SecretFiles, unfinished error) {
 	return now, unfinished
 }
 
+// Missing returns the paths of the files that do not exist, sorted.
+func (f SecretFiles) Missing() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(f)), func(path string) bool { return !f[path].isMissing })
+}
+
 // Equal reports whether the contents are equal.
 func (f SecretFiles) Equal(other SecretFiles) bool { return maps.Equal(f, other) }
 
@@ -45,9 +50,10 @@ type source struct {
 	text    []byte
 	getenv  Getenv
 	secrets SecretFiles
-	zone    *secretFile // node.zone_file as it was first read: new secrets do not change the zone
-	old     bool        // see LoadOld
-	waiting *source     // see Config.RevokedBy; nil for none
+	zone    *secretFile   // node.zone_file as it was first read: new secrets do not change the zone
+	old     bool          // see LoadOld
+	adjust  func(*Config) // see Config.UntilRestart; nil for none
+	waiting *source       // see Config.RevokedBy; nil for none
 }
 
 // load parses the text. It reads the files with secrets that are not in s.secrets, and the
@@ -55,7 +61,7 @@ type source struct {
 func (s *source) load(withCertificates bool) (*Config, []Warning, error) {
 	d := &document{
 		findings: findings{file: s.name}, getenv: s.getenv, hostname: os.Hostname,
-		readsFiles: withCertificates, unusable: SecretFiles{}, old: s.old,
+		readsFiles: withCertificates, unusable: SecretFiles{}, watched: s.secrets, old: s.old,
 	}
 	used := SecretFiles{}
 	d.readSecret = func(path string) secretFile {
@@ -81,11 +87,15 @@ func (s *source) load(withCertificates bool) (*Config, []Warning, error) {
 	}
 	switch {
 	case len(d.unusable) > 0:
-		return nil, warnings, &unusableFiles{err, d.unusable}
+		return nil, warnings, &unusableFiles{err, d.unusable, s}
 	case err != nil:
 		return nil, warnings, err
 	}
-	c.source = &source{name: s.name, text: s.text, getenv: s.getenv, secrets: used, zone: s.zone, old: s.old}
+	c.source = new(*s)
+	c.source.secrets = used
+	if s.adjust != nil {
+		s.adjust(c)
+	}
 	if s.waiting == nil {
 		return c, warnings, nil
 	}
@@ -102,6 +112,7 @@ func (s *source) load(withCertificates bool) (*Config, []Warning, error) {
 type unusableFiles struct {
 	error
 	files SecretFiles
+	from  *source
 }
 
 func (u *unusableFiles) Unwrap() error { return u.error }
@@ -114,6 +125,19 @@ func Unusable(err error) SecretFiles {
 	return nil
 }
 
+// DespiteMissing takes the result of Load for a reload of c. If files with secrets that c names are missing, it loads
+// again with what c has of them, so that they hold back no other change. WithSecrets applies their deletion.
+func (c *Config) DespiteMissing(next *Config, warnings []Warning, err error) (*Config, []Warning, error) {
+	refused, ok := errors.AsType[*unusableFiles](err)
+	if !ok {
+		return next, warnings, err
+	}
+	again := *refused.from
+	again.secrets = maps.Clone(c.SecretFiles())
+	maps.DeleteFunc(again.secrets, func(path string, _ secretFile) bool { return !refused.files[path].isMissing })
+	return again.load(true)
+}
+
 // SecretFiles returns the files with secrets that the configuration names, as they were when it was
 // read.
 func (c *Config) SecretFiles() SecretFiles {
@@ -124,8 +148,8 @@ func (c *Config) SecretFiles() SecretFiles {
 }
 
 // WithSecrets returns the same configuration with other contents of its files with secrets. A file that
-// cannot be used keeps its former content, and is an error, unless it is that of a limited token. It returns
-// c itself if nothing changes.
+// cannot be used keeps its former content, and is an error, unless it is that of a limited token. A missing file with
+// a client's secret counts as empty. It returns c itself if nothing changes.
 func (c *Config) WithSecrets(now SecretFiles) (*Config, error) {
 	var errs []error
 	for _, path := range slices.Sorted(maps.Keys(now)) {

@@ -36,6 +36,7 @@ node: {name: n}
 admin: {token_file: DIR/admin}
 jwt: {enabled: true, issuers: [{issuer: a, audience: x, algorithm: HS256, secret_file: DIR/issuer},
   {issuer: b, audience: x, keys: [{algorithm: HS512, secret_file: DIR/key}]}]}
+cache: {ttl: 1h}
 buckets:
   - name: b
     s3: {bucket: b}

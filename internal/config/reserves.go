@@ -20,7 +20,7 @@ type Reserve struct {
 func (r *Reserve) keys() keys {
 	return keys{
 		key("match", text(&r.Match, plainText, "").must(), `"models/llama/*"`,
-			"Name pattern of a [reserve](../guide/capacity.md#reserves). The first match applies"),
+			"Key pattern of a [reserve](../guide/capacity.md#pin-objects-with-reserves). The first match applies"),
 		key("size", size(&r.Bytes, 0, 1, math.MaxInt64).as("", "required"), "5GiB",
 			"Bytes that each node keeps. All reserves may total 80 % of the disks"),
 		key("idle", duration(&r.Idle, 24*time.Hour, time.Second, longest), "72h",
@@ -59,11 +59,11 @@ func (b *Bucket) checkReserve(c *Config, r *Reserve, s *section) {
 func (b *Bucket) hintForMatch(pattern string) string {
 	switch {
 	case strings.HasPrefix(pattern, "/"):
-		return "starts with a slash, which names of objects rarely do"
+		return "starts with a slash, which keys of objects rarely do"
 	case strings.HasPrefix(pattern, b.Name+"/"), strings.HasPrefix(pattern, b.Name+":"):
-		return "starts with the bucket's name, which is no part of the names of its objects"
+		return "starts with the bucket's name, which is no part of the keys of its objects"
 	case strings.HasSuffix(pattern, "/"):
-		return "matches nothing in that folder: add *"
+		return "matches nothing under that prefix: add *"
 	case strings.ContainsAny(pattern, "{[?"):
 		return "matches { [ and ? only as they stand: the only wildcard is *"
 	}

@@ -9,10 +9,10 @@ import (
 func TestReservesAreChecked(t *testing.T) {
 	const file = `
 node: {data_dir: d}
-cache: {disk: 512MiB}
+cache: {disk: 512MiB, ttl: 1h}
 buckets:
-  - {name: a, s3: {bucket: a, region: r, anonymous: true}, cache: {reserves: [{match: "*", size: 100MiB}]}}
-  - {name: b, s3: {bucket: b, region: r, anonymous: true}, cache: {%s}}
+  - {name: a, s3: {bucket: a, region: r, anonymous: true}, auth: {enabled: false}, cache: {reserves: [{match: "*", size: 100MiB}]}}
+  - {name: b, s3: {bucket: b, region: r, anonymous: true}, auth: {enabled: false}, cache: {%s}}
 `
 	for keys, want := range map[string]string{
 		`reserves: [{match: "m/*", size: 200MiB}, {match: "*", size: 48MiB}]`: "",
@@ -34,7 +34,8 @@ buckets:
 func TestReservesThatLookLikeMistakesGetAWarning(t *testing.T) {
 	const file = `
 node: {data_dir: d}
-buckets: [{name: ml, s3: {bucket: a, region: r, anonymous: true}, cache: {reserves: [{match: %q, size: %s}]}}]
+cache: {ttl: 1h}
+buckets: [{name: ml, s3: {bucket: a, region: r, anonymous: true}, auth: {enabled: false}, cache: {reserves: [{match: %q, size: %s}]}}]
 `
 	for _, c := range []struct{ match, size, want string }{
 		{"m/*", "1GiB", ""},

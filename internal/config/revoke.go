@@ -9,13 +9,19 @@ import (
 	"rookery/internal/object"
 )
 
-// RevokedBy returns c without the rights that are gone from waiting, a valid configuration that needs a restart. A
-// holder that is in both gets its secret from waiting, and is removed if that is empty. Other changes wait, because a
-// new right may rely on a setting that needs the restart, such as server.address.
+// RevokedBy returns c without the rights that are gone from waiting, a valid configuration that UntilRestart cannot
+// apply. A holder that is in both gets its secret from waiting, and is removed if that is empty. Other changes wait,
+// because a new right may rely on a setting that needs the restart, such as server.address.
 func (c *Config) RevokedBy(waiting *Config) *Config {
 	next := *c
 	next.Admin.revoke(&waiting.Admin)
-	next.Server.IPFilter.narrow(&waiting.Server.IPFilter)
+	if !c.checksAddresses() { // the new filters must see the addresses that they are meant for
+		next.Server.TrustedProxies = waiting.Server.TrustedProxies
+	}
+	seesClients := next.Server.hasProxiesOf(&waiting.Server) // otherwise the new filters would judge a balancer
+	if seesClients {
+		next.Server.IPFilter.narrow(&waiting.Server.IPFilter)
+	}
 	next.JWT.Issuers = remaining(c.JWT.Issuers, waiting.JWT.Issuers, commonIssuer)
 	next.JWT.Claims = union(c.JWT.Claims, waiting.JWT.Claims)
 	next.JWT.AdminClaims = commonGrant(c.JWT.AdminClaims, waiting.JWT.AdminClaims)
@@ -23,11 +29,12 @@ func (c *Config) RevokedBy(waiting *Config) *Config {
 		func(was, is SessionKey) (SessionKey, bool) { return is, was.ID == is.ID && is.Secret != "" })
 	next.Buckets = slices.Clone(c.Buckets)
 	for i := range next.Buckets {
-		b, is := &next.Buckets[i], &Bucket{Auth: BucketAuth{Enabled: true}} // nobody may read a removed bucket
-		if k := slices.IndexFunc(waiting.Buckets, func(other Bucket) bool { return other.Name == b.Name }); k >= 0 {
-			is = &waiting.Buckets[k]
+		b := &next.Buckets[i]
+		successor := waiting.successorOf(b)
+		b.revoke(successor)
+		if seesClients {
+			b.IPFilter.narrow(&successor.IPFilter)
 		}
-		b.revoke(is)
 		b.Auth.JWT.Enabled = b.Auth.JWT.Enabled && (next.JWT.Enabled || len(b.Auth.JWT.Issuers) > 0)
 		b.Auth.Sessions = b.Auth.Sessions && len(next.Sessions.Keys) > 0
 	}
@@ -40,6 +47,25 @@ func (c *Config) RevokedBy(waiting *Config) *Config {
 	return &next
 }
 
+// successorOf returns the bucket that serves b's objects at b's path, or else the one with b's name, or else
+// one at b's path that differs in the endpoint, because a store can have several.
+func (c *Config) successorOf(b *Bucket) *Bucket {
+	successor := &Bucket{Auth: BucketAuth{Enabled: true}} // nobody may read a removed bucket
+	for i := range c.Buckets {
+		switch other := &c.Buckets[i]; {
+		case other.PathPrefix == b.PathPrefix && other.OriginID() == b.OriginID():
+			return other
+		case other.Name == b.Name:
+			successor = other
+		case other.PathPrefix == b.PathPrefix && successor.Name == "" && other.S3.hasNamesOf(&b.S3):
+			successor = other
+		}
+	}
+	return successor
+}
+
+func (o *S3) hasNamesOf(other *S3) bool { return o.Bucket == other.Bucket && o.Prefix == other.Prefix }
+
 func (a *Admin) revoke(waiting *Admin) {
 	if a.Token != "" {
 		a.Token, a.TokenFile = waiting.Token, waiting.TokenFile
@@ -48,12 +74,22 @@ func (a *Admin) revoke(waiting *Admin) {
 }
 
 func (b *Bucket) revoke(waiting *Bucket) {
-	b.IPFilter.narrow(&waiting.IPFilter)
 	b.Writes = b.Writes && waiting.Writes
 	b.AnonymousLists = b.AnonymousLists && waiting.AnonymousLists
 	b.AnonymousVersions = b.AnonymousVersions && waiting.AnonymousVersions
+	b.TokenVersions = b.TokenVersions && waiting.TokenVersions
 	is := &waiting.Auth
-	if !b.Auth.Enabled && is.Enabled { // the new credentials must work, because their holders could read until now
+	if !is.Enabled { // the holders of the former credentials keep what everybody will have
+		everybody := []string{"read"}
+		if waiting.AnonymousLists {
+			everybody = append(everybody, "list")
+		}
+		is = new(b.Auth)
+		is.SigV4 = slices.Clone(is.SigV4)
+		for i := range is.SigV4 {
+			is.SigV4[i].Actions = everybody
+		}
+	} else if !b.Auth.Enabled { // the new credentials must work, because their holders could read until now
 		b.Auth = BucketAuth{
 			Enabled: true, Public: true, Challenge: is.Challenge,
 			JWT: is.JWT, SigV4: is.SigV4, SignedURLs: is.SignedURLs,
@@ -63,7 +99,7 @@ func (b *Bucket) revoke(waiting *Bucket) {
 }
 
 func (a *BucketAuth) revoke(waiting *BucketAuth) {
-	a.Public = a.Public && (waiting.Public || !waiting.Enabled)
+	a.Public = a.Public && waiting.Public
 	a.SigV4 = remaining(a.SigV4, waiting.SigV4, func(was, is SigV4Key) (SigV4Key, bool) {
 		actions, hasAny := commonActions(was.Actions, is.Actions)
 		is.Subject, is.Actions = was.Subject, actions

@@ -22,8 +22,8 @@ admin:
     - {name: ops, token: ops, actions: [view]}
 jwt:
   enabled: true
-  admin_claims: [{claim: admin, operator: exists}]
-  claims: [{claim: all, operator: exists}]
+  admin_claims: [{claim: iss, operator: equals, value: one}, {claim: admin, operator: exists}]
+  claims: [{claim: iss, operator: equals, value: one}, {claim: all, operator: exists}]
   issuers:
     - {issuer: one, audience: [a, z], algorithm: HS256, secret: one~}
     - {issuer: two, audience: a, algorithm: HS256, secret: two~}
@@ -37,6 +37,7 @@ sessions:
   keys:
     - {id: s1, secret: s1~}
     - {id: s2, secret: s2~}
+cache: {ttl: 1h}
 buckets:
   - name: b
     s3: {bucket: b}
@@ -70,9 +71,9 @@ buckets:
       enabled: true
       public: true
       jwt:
-        claims: [{claim: reader, operator: exists}]
-        write_claims: [{claim: writer, operator: exists}]
-        delete_claims: [{claim: deleter, operator: exists}]
+        claims: [{claim: iss, operator: equals, value: one}, {claim: reader, operator: exists}]
+        write_claims: [{claim: iss, operator: equals, value: one}, {claim: writer, operator: exists}]
+        delete_claims: [{claim: iss, operator: equals, value: one}, {claim: deleter, operator: exists}]
 `
 
 // editedCredentials parses withCredentials after replacing pairs of texts. An empty replacement deletes the line.
@@ -177,6 +178,60 @@ func TestAWaitingFileOnlyRevokes(t *testing.T) {
 	}
 }
 
+func TestRevocationsSpareClientsThatBothFilesAdmit(t *testing.T) {
+	parse := func(server, bucket string) *Config {
+		text := "node: {name: n}\ncache: {ttl: 1h}\nserver: {" + server + "}\n" +
+			"buckets: [{s3: {bucket: b}, " + bucket + "}]"
+		if strings.Contains(bucket, "s3:") {
+			text = strings.Replace(text, "s3: {bucket: b}, ", "", 1)
+		}
+		c, _, err := Parse("c.yaml", []byte(text), environment())
+		testkit.Must(t, err)
+		return c
+	}
+	keys := func(actions string) string {
+		return "auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: " + longSecret + actions + "}]}}"
+	}
+	const open, office = "auth: {enabled: false}", ", ip_filter: {allowlist: [10.0.0.0/8]}"
+	const proxy = "trusted_proxies: [127.0.0.1]"
+	const direct = "trusted_proxies: []"
+	const blocking = direct + ", ip_filter: {blocklist: [192.0.2.1]}"
+	const hook = ", hooks: {request: [{match: 'old/*', deny: true}]}"
+	private := parse("", "name: b, "+keys(""))
+	for name, c := range map[string]struct{ running, waiting, want *Config }{
+		"an allowlist with its proxy": {
+			parse("", "name: b, "+open), parse(proxy, "name: b, "+open+office), parse(proxy, "name: b, "+open+office),
+		},
+		"a proxy that could bypass the running allowlist": {
+			parse("trusted_proxies: []", "name: b, "+open+office), parse(proxy, "name: b, "+open+office),
+			parse("trusted_proxies: []", "name: b, "+open+office),
+		},
+		"an allowlist whose proxy waits": {
+			parse(blocking, "name: b, "+open), parse(proxy+office, "name: b, "+open+office),
+			parse(blocking, "name: b, "+open),
+		},
+		"an allowlist whose PROXY protocol waits": {
+			parse(direct, "name: b, "+open), parse(direct+", proxy_protocol: [127.0.0.1]", "name: b, "+open+office),
+			parse(direct, "name: b, "+open),
+		},
+		"an allowlist beside a hook for keys": {
+			parse("", "name: b, "+open+hook), parse(proxy, "name: b, "+open+hook+office),
+			parse(proxy, "name: b, "+open+hook+office),
+		},
+		"a new name and endpoint": {
+			private, parse("", "name: c, path_prefix: /b, s3: {bucket: b, endpoint: 'https://s3.test'}, "+keys("")),
+			private,
+		},
+		"a new name":        {private, parse("", "name: c, path_prefix: /b, "+keys("")), private},
+		"opened":            {private, parse("", "name: b, "+open), parse("", "name: b, "+keys(", actions: [read]"))},
+		"opened with lists": {private, parse("", "name: b, anonymous_lists: true, "+open), private},
+	} {
+		if changed, _ := Compare(c.running.RevokedBy(c.waiting), c.want); len(changed) > 0 {
+			t.Errorf("%s: %v differ from what should run", name, changed)
+		}
+	}
+}
+
 func TestNewSecretsRestoreNoRevokedKey(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "token")
 	write := func(token string) {
@@ -198,7 +253,7 @@ func TestNewSecretsRestoreNoRevokedKey(t *testing.T) {
 	}
 }
 
-func TestAnEmptyFileRevokesItsSecret(t *testing.T) {
+func TestAnEmptyOrDeletedFileRevokesItsSecret(t *testing.T) {
 	for _, c := range []struct{ inline, key, line string }{
 		{"token: all", "token_file", "token: all"},
 		{"secret_key: cat~", "secret_key_file", "CAT"},
@@ -230,5 +285,29 @@ func TestAnEmptyFileRevokesItsSecret(t *testing.T) {
 		filled, err := emptied.WithSecrets(emptied.SecretFiles().Read())
 		testkit.Must(t, err)
 		expect("filled again", filled, whole)
+
+		testkit.Must(t, os.Remove(path))
+		deleted, err := filled.WithSecrets(filled.SecretFiles().Read())
+		testkit.Must(t, err)
+		expect("deleted", deleted, editedCredentials(t, c.line, ""))
+
+		edited := *whole.source
+		edited.text, edited.secrets = []byte(strings.Replace(string(edited.text), "name: ops", "name: new", 1)), nil
+		reloaded, _, err := deleted.DespiteMissing(edited.load(false))
+		testkit.Must(t, err)
+		expect("reloaded without the file", reloaded, editedCredentials(t, c.line, "", "name: ops", "name: new"))
+		reloaded, _, err = filled.DespiteMissing(edited.load(false))
+		testkit.Must(t, err)
+		if changed, _ := Compare(filled, reloaded); !slices.Equal(changed, []string{"admin.tokens"}) {
+			t.Errorf("%s: a reload during a gap changes %v, want only admin.tokens", c.inline, changed)
+		}
+		if _, _, err := editedCredentials(t).DespiteMissing(edited.load(false)); err == nil {
+			t.Errorf("%s: a reload accepts the new path of a missing file, want an error", c.inline)
+		}
+
+		write(longSecret)
+		restored, err := deleted.WithSecrets(deleted.SecretFiles().Read())
+		testkit.Must(t, err)
+		expect("restored", restored, whole)
 	}
 }

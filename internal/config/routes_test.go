@@ -41,7 +41,7 @@ func TestObjectsHiddenByTheBucketsNameGiveAWarning(t *testing.T) {
 	} {
 		_, warnings, err := parse("f",
 			[]byte("buckets:\n- {name: b, "+text+", s3: {bucket: b}, "+
-				"auth: {enabled: false}}\nserver: {probes: /-/}"), environment(), thisHost)
+				"auth: {enabled: false}}\nserver: {probes: /-/}"+ttlLine), environment(), thisHost)
 		if got := fmt.Sprint(warnings); err != nil || got != want {
 			t.Errorf("%s: %v\ngot  %s\nwant %s", text, err, got, want)
 		}
@@ -51,7 +51,7 @@ func TestObjectsHiddenByTheBucketsNameGiveAWarning(t *testing.T) {
 // A bucket's name identifies its objects even if no path has it.
 func TestBucketsWithoutTheirNamesInPaths(t *testing.T) {
 	const text = "buckets:\n- {name: a, path_prefix: /b, s3: {bucket: o}, auth: {enabled: false}}\n- {name: %s, " +
-		"path_prefix: /x, name_in_path: %t, s3: {bucket: o}, auth: {enabled: false}}"
+		"path_prefix: /x, name_in_path: %t, s3: {bucket: o}, auth: {enabled: false}}" + ttlLine
 	for _, c := range []struct {
 		name   string
 		inPath bool

@@ -19,7 +19,7 @@ type Choice struct {
 func (o *S3) routingKey() keySpec {
 	return key("routing", choice(&o.Routing, ByPriority, word[Routing]{"priority", ByPriority},
 		word[Routing]{"latency", ByLatency}, word[Routing]{"weighted", ByWeight}), "latency",
-		"How to [choose the replica](../features/regions.md) for a read")
+		"How to [choose the replica](../guide/stores.md#replicas-and-regions) for a read")
 }
 
 func (c *Choice) keys() keys {
@@ -27,7 +27,7 @@ func (c *Choice) keys() keys {
 		key("weight", integer(&c.Weight, 0, 1000).as("", "`1`"), "3",
 			"Relative share of reads with `routing: weighted`"),
 		key("zone", text(&c.Zone, named, ""), "eu-1a",
-			"Nodes in this zone [prefer this replica](../features/regions.md#replicas-in-a-zone)"),
+			"Nodes in this zone [prefer this replica](../guide/stores.md#replicas-and-regions)"),
 	}
 }
 

@@ -16,7 +16,7 @@ func TestRoutingKeysWithoutEffectGiveAWarning(t *testing.T) {
 		{"name: n, zone: b", "", "zone: a", "[]"},
 	} {
 		text := fmt.Sprintf("node: {%s}\nbuckets: [{name: b, s3: {bucket: b, replicas: [{name: r, bucket: far, %s}]%s}, "+
-			"auth: {enabled: false}}]",
+			"auth: {enabled: false}}]"+ttlLine,
 			c.node, c.replica, c.s3)
 		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 		if got := fmt.Sprint(warnings); err != nil || got != c.want {

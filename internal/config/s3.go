@@ -83,18 +83,18 @@ func (o Location) withoutSecretsOfFile() Location {
 func (o *S3) keys() keys {
 	own := keys{
 		key("prefix", text(&o.Prefix, keyPrefix, ""), "team-a/",
-			"Serve [only this folder](../guide/access.md#one-s3-bucket-for-several-teams), as the bucket's root"),
+			"Serve [only this prefix](../guide/access.md#one-s3-bucket-for-several-teams), as the bucket's root"),
 		key("web_server", boolean(&o.WebServer, false), "true",
-			"The origin is [a plain web server](origins.md#a-web-server)"),
+			"The origin is [a plain web server](../guide/stores.md#a-web-server)"),
 		key("literal_names", boolean(&o.LiteralNames, false), "true",
-			"The store does not [read keys as paths](origins.md#stores-that-read-keys-as-paths)"),
+			"The origin does not [read keys as paths](../guide/stores.md#stores-that-read-keys-as-paths)"),
 		key("connection_pool_size", integer(&o.MaxConns, 50, 10000), "200",
-			"Slots for [concurrent reads](origins.md#requests-at-once), and as many for writes unless the pool "+
+			"Slots for [concurrent reads](../guide/stores.md#connection-pool), and as many for writes unless the pool "+
 				"grows. Twenty times as many requests may wait; further ones get 503"),
 		countsBodiesKey(&o.CountsBodies),
 		key("connection_pool_grows", boolean(&o.PoolGrows, true).as("", "false if `connection_pool_size` is set"),
 			"true",
-			"The pool borrows slots up to [its full size](origins.md#the-default-pool), and does not bound writes"),
+			"The pool borrows slots up to [its full size](../guide/stores.md#connection-pool), and does not bound writes"),
 	}
 	replicas := keys{nested("replicas", list(&o.Replicas, (*Replica).keys, (*Replica).check))}
 	return slices.Concat(o.Location.keys(), own, o.Protection.keys(), keys{o.routingKey()}, replicas)
@@ -119,7 +119,7 @@ func (r *Replica) keys() keys {
 	return append(keys{
 		key("name", text(&r.Name, labelled, "").must(), "far",
 			"The replica's label in metrics. `s3` itself is called `primary`"),
-		key("priority", integer(&r.Priority, 0, math.MaxInt32).as("", "its place in the list"), "2",
+		key("priority", integer(&r.Priority, 0, math.MaxInt32).as("", "its position in the list"), "2",
 			"`s3` itself is asked first, then the lowest number. No two may be equal"),
 	}, r.Location.keys()...)
 }
@@ -135,7 +135,7 @@ func (o *Location) keys() keys {
 		key("secret_key", secret(&o.SecretKey, anyText).as("", "the SDK's default chain").shownIf(o.givesKeys),
 			"${SECRET_KEY}", "The matching secret key"),
 		key("credentials_file", credentialsFile(&o.Credentials, &o.AccessKey, &o.SecretKey), "/secrets/s3/credentials",
-			"Replaces both keys: AWS's shared credentials file (its `default` or only profile), or a directory "+
+			"Replaces both keys. It is AWS's shared credentials file (its `default` or only profile), or a directory "+
 				"with the files `aws_access_key_id`, `aws_secret_access_key` and optionally `aws_session_token`"),
 		key("anonymous", boolean(&o.Anonymous, false), "true", "Do not sign requests"),
 		key("path_style", boolean(&o.PathStyle, false).as("", "`false`; with `endpoint` `true`"), "true",
@@ -143,15 +143,15 @@ func (o *Location) keys() keys {
 		key("requester_pays", boolean(&o.RequesterPays, false), "true",
 			"Send `x-amz-request-payer`, so that the node's account pays"),
 		key("upload_trailers", optionalBoolean(&o.UploadTrailers).as("", "`true` over HTTPS"), "false",
-			"Pass [trailing checksums](write-requests.md#trailing-checksums) on to the store"),
+			"Pass [trailing checksums](../guide/writes.md#trailing-checksums) on to the origin"),
 		key("ca_file", text(&o.CAFile, filePath, "").as("", "the system's"), "/etc/rookery/minio-ca.pem",
 			"CAs (PEM) that verify `endpoint`. Overrides `AWS_CA_BUNDLE`"),
 		key("timeout", seconds(&o.Timeout, 20*time.Second, 100*time.Millisecond, 10*time.Minute), "5s",
 			"Longest wait for headers, or within a body. At most 2 s while another replica is healthy. "+
-				"If unset, [longer in an overload](s3-failures.md#how-much-load-s3-gets)"),
+				"If unset, [longer in an overload](../guide/operations.md#retries-throttling-and-hedged-requests)"),
 		key("long_timeout", duration(&o.LongTimeout, 10*time.Minute, 100*time.Millisecond, time.Hour).
 			as("", "`10m`, or `timeout` if that is set"), "30m",
-			"Replaces a shorter `timeout` for lists, copies, CompleteMultipartUpload and DeleteObjects. "+
+			"Replaces a shorter `timeout` for listings, copies, CompleteMultipartUpload and DeleteObjects. "+
 				"No retry follows it"),
 	}, o.Choice.keys()...)
 }
@@ -166,7 +166,7 @@ var keyPrefix = form{"text that ends with a slash", func(text string) (string, s
 	case object.HasParent(text):
 		return "", "has a .. segment"
 	case len(text) >= object.MaxNameBytes:
-		return "", "is too long: no object's name would fit behind it"
+		return "", "is too long: no object's key would fit behind it"
 	}
 	return text, ""
 }}
@@ -207,6 +207,13 @@ func (o *Location) check(s *section) {
 	case access && o.Anonymous:
 		s.fail("anonymous", "keys and anonymous: true contradict each other")
 	}
+	o.checkDirectoryBucket(s)
+}
+
+func (o *Location) checkDirectoryBucket(s *section) {
+	if o.Anonymous && object.IsDirectoryName(o.Bucket) {
+		s.fail("anonymous", "a directory bucket needs credentials: remove anonymous")
+	}
 }
 
 func (r *Replica) check(s *section) {
@@ -229,7 +236,7 @@ func (o *S3) check(s *section) {
 		o.PoolGrows = !s.has("connection_pool_size")
 	}
 	if o.WebServer && o.LiteralNames {
-		s.fail("literal_names", "a web server reads names as paths: remove this key or web_server")
+		s.fail("literal_names", "a web server reads keys as paths: remove this setting or web_server")
 	}
 	sections := s.list("replicas")
 	lines := map[string]position{}

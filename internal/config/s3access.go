@@ -35,18 +35,18 @@ var addressings = []word[Addressing]{{"auto", ProbeAddresses}, {"path", OnlyPath
 func (a *S3Access) keys() keys {
 	return keys{
 		key("enabled", boolean(&a.Enabled, false), "true",
-			"Let S3 check [clients' own credentials](../features/s3-credentials.md#clients-with-credentials-of-s3)"),
+			"Let S3 check [clients' own credentials](../features/s3-credentials.md)"),
 		key("hosts", oneOrMore(&a.Hosts, hostName).as("", "that of `s3.endpoint`, or AWS's for `s3.region`"),
 			"s3.example.com",
 			"Hosts for which clients sign"),
 		key("addressing", choice(&a.Addressing, ProbeAddresses, addressings...), "path",
-			"[Where S3 reads the bucket](../features/s3-credentials.md#the-bucket-in-the-host-name) at these hosts: "+
+			"[Where S3 reads the bucket](../features/s3-credentials.md#path-style-and-virtual-hosted-style) at these hosts: "+
 				"in the `path`, or in `both` the path and the host name. With `auto` the node probes S3"),
 		key("remember", duration(&a.Remember, 10*time.Second, 0, 5*time.Minute), "1m",
 			"TTL of S3's permission for an identical request"),
 		key("trust_304", optionalBoolean(&a.Trust304).as("", "true at AWS, otherwise false"),
-			"false", "Take the store's 304 for a client's right. **Set `true` only for "+
-				"[a safe store](../features/s3-credentials.md#which-stores-are-trusted)**"),
+			"false", "Accept the origin's 304 as proof of a client's permission. **Set `true` only for "+
+				"[a safe origin](../features/s3-credentials.md#which-stores-are-trusted)**"),
 		key("other_buckets", boolean(&a.OtherBuckets, false), "true",
 			"With `name: \"*\"`, also relay requests for anybody else's buckets, uncached"),
 	}
@@ -76,13 +76,13 @@ var hostName = form{"host name", func(text string) (string, string) {
 }}
 
 // CostOfDistrust says what a bucket with auth.s3 loses if its store's 304 is not trusted.
-const CostOfDistrust = "signed ranges and parts come from the store even if they are cached"
+const CostOfDistrust = "signed ranges and parts come from the origin even if they are cached"
 
 // warnUntrusted warns if the store is not AWS, and the file does not say whether to trust its 304.
 func (b *Bucket) warnUntrusted(s *section) {
 	if b.Auth.S3.Trust304 == nil && !b.S3.IsAWS() {
 		s.doc.warn(s.keyAt("auth"), "%s: without auth.s3.trust_304: true, %s. rookery check --connect says whether "+
-			"that line is safe at your store. If it is not, say false", s.name(), CostOfDistrust)
+			"that line is safe at your origin. If it is not, say false", s.name(), CostOfDistrust)
 	}
 }
 

@@ -37,14 +37,20 @@ func orRevocableFile(k keySpec, path *string, example string) keys {
 	return orFileWith(k, path, example, (*section).readCredential)
 }
 
-// readCredential is readSecret, but only warns of an empty file. readConfig then removes the credential.
+// readCredential is readSecret, but only warns of an empty file. readConfig then removes the credential. A file that
+// has vanished under a running node counts as empty. A path that has never worked is more likely a mistake.
 func (s *section) readCredential(key, path string, fill func(secretFile) (problem string)) {
-	if s.fillSecret(path, func(secretFile) string { return "" }) != emptySecret {
+	isEmpty := s.fillSecret(path, func(secretFile) string { return "" }) == emptySecret
+	if !isEmpty && !s.doc.watched[path].isMissing {
 		s.readSecret(key, path, fill)
 		return
 	}
 	s.doc.hasEmptied = true
-	s.doc.warn(s.where(key), "%s: %s is empty, so the secret matches nothing", s.key(key), path)
+	state := emptySecret
+	if !isEmpty {
+		state = "is missing"
+	}
+	s.doc.warn(s.where(key), "%s: %s %s, so the secret matches nothing", s.key(key), path, state)
 }
 
 // secretReader reads the file of a key, and reports what is wrong with it. See section.readSecret.

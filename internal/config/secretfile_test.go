@@ -32,8 +32,9 @@ func loadWith(t *testing.T, yaml, text string) (*Config, string, error) {
 }
 
 const (
-	withTokenFile       = "node: {name: n}\nadmin: {token_file: FILE}\nbuckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}}]"
-	withCredentialsFile = "node: {name: n}\nbuckets: [{name: b, s3: {bucket: o, credentials_file: FILE}, auth: {enabled: false}}]"
+	withTokenFile       = "node: {name: n}\nadmin: {token_file: FILE}" + oneBucket
+	withCredentialsFile = "node: {name: n}\nbuckets: [{name: b, s3: {bucket: o, credentials_file: FILE}, " +
+		"auth: {enabled: false}}]" + ttlLine
 )
 
 func TestTokenFile(t *testing.T) {

@@ -235,14 +235,15 @@ func (s *section) failUnknown() {
 			hint = "; did you mean " + near + "?"
 		}
 		if guessedTTL.MatchString(s.key(key)) {
-			hint = "; each bucket has its own TTL: set buckets[].cache.freshness.default, for example to 1h"
+			hint = "; write ttl directly in the section cache, at the top or in a bucket, or beside a rule's match"
 		}
 		s.doc.fail(s.fields[key].key, "%s: unknown key%s", s.key(key), hint)
 	}
 }
 
-// guessedTTL matches the keys under which people look for the lifetime of objects.
-var guessedTTL = regexp.MustCompile(`(^|\.)(cache|freshness)\.(default_)?ttl$`)
+// guessedTTL matches the keys under which people look for the TTL of objects.
+var guessedTTL = regexp.MustCompile(
+	`^(buckets\[\d+]\.)?(cache\.(rules\[\d+]\.)?)?(freshness\.(\w+\.)?)?(default_)?ttl(_seconds)?$`)
 
 // kindOf names the type of a value, for errors.
 func kindOf(n ast.Node) string {

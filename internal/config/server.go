@@ -53,6 +53,18 @@ type Timeouts struct{ Header, Idle, Stall time.Duration }
 // Listen returns the host:port to listen on.
 func (s *Server) Listen() string { return net.JoinHostPort(s.Address, strconv.Itoa(s.Port)) }
 
+// IsOnlyLocal reports whether the listener is on a loopback address, and nothing in the file says that clients use
+// other names for it than local ones. With TLS, a browser refuses names that the certificate lacks.
+func (s *Server) IsOnlyLocal() bool {
+	hasNames := len(s.AllowedHosts) > 0 || s.Domain != "" || s.TLS != nil
+	hasProxy := len(s.TrustedProxies) > 0 || len(s.ProxyProtocol) > 0
+	return isLoopback(s.Address) && !hasNames && !hasProxy
+}
+
+func isLoopback(address string) bool {
+	return address == "localhost" || net.ParseIP(address).IsLoopback()
+}
+
 const (
 	maxPort = 65535
 	// mostConnections is more than a machine supports.
@@ -71,11 +83,12 @@ func (s *Server) listenerKeys() keys {
 		key("domain", text(&s.Domain, domain, "").live(), "s3.example.com",
 			"Turns virtual hosts on: `<name>.<domain>` selects a bucket"),
 		key("allowed_hosts", texts(&s.AllowedHosts, hostName).as("", "all").live(), "[localhost, cache.internal]",
-			"Accepted `Host` names, besides IP addresses and virtual hosts. Others get 403"),
+			"Accepted `Host` names, besides IP addresses and virtual hosts. Others get 403. Without it, a loopback "+
+				"address serves anonymous clients only under [local names](../guide/access.md#host-names)"),
 		key("probes", text(&s.Probes, probes, "/").live(), "/-/",
-			"Directory of `/health` and `/ready`. Move them if a bucket at `/` has objects with these names"),
+			"Directory of `/health` and `/ready`. Move them if a bucket at `/` has objects with these keys"),
 		key("refuse_parents", boolean(&s.RefuseParents, false).live(), "true",
-			"Respond with 400 to any name or list prefix with a `..` segment, which a store could resolve into "+
+			"Respond with 400 to any key or listing prefix with a `..` segment, which an origin could resolve into "+
 				"another bucket"),
 		key("drain", duration(&s.Drain, 5*time.Second, 0, 10*time.Minute).live(), "15s",
 			"How long a [stopping node](../guide/operations.md#how-long-a-stop-takes) keeps serving before its "+
@@ -89,19 +102,18 @@ func (s *Server) listenerKeys() keys {
 func (s *Server) limitKeys() keys {
 	return keys{
 		key("max_concurrent_requests", integer(&s.MaxConcurrentRequests, 0, mostConnections).live().readLater().
-			as("number from 1 to one for each 32 KiB of `cache.memory`", "one for each 64 KiB of `cache.memory`: "+
-				"8192 for 512 MiB"), "1000",
-			"Client requests at once; further ones get 503. Other nodes may send as many again. "+
-				"At most seven eighths may wait for S3 or another node, leaving room for hits"),
+			as("number from 1 to one for each 32 KiB of `cache.memory`",
+				"one for each 64 KiB of `cache.memory`: 8192 for 512 MiB"), "1000",
+			"Client requests at once; further ones get 503. Other nodes may send as many again"),
 		nested("security_limits", part(s.SecurityLimits.keys(), s.SecurityLimits.check)),
 		nested("timeouts", part(s.Timeouts.keys())),
 		key("min_rate", size(&s.MinRate, 2*kib, 0, gib), "16KiB",
-			"Bytes a second that a [slow client](../features/throttling.md#slow-clients-and-large-requests) must "+
+			"Bytes a second that a [slow client](../features/protect.md#slow-clients-and-large-requests) must "+
 				"read or upload. `0`: it must read each 128 KiB within `timeouts.stall`"),
 		key("max_connections", integer(&s.MaxConnections, 0, mostConnections).live().
-			as("", "a quarter more than `server.max_concurrent_requests`: "+
-				"10240 for 512 MiB; less if the process may open few files"), "20000",
-			"Limit on [client connections](../features/throttling.md#many-connections)"),
+			as("", "a quarter more than `server.max_concurrent_requests`; "+
+				"less if the process may open few files"), "20000",
+			"Limit on [client connections](../features/protect.md#many-connections)"),
 		key("max_connections_per_address", integer(&s.MaxConnectionsPerAddress, 0, mostConnections).live(), "200",
 			"Limit for each IPv4 address or IPv6 /64, except trusted proxies and PROXY protocol balancers"),
 		key("request_timeout", seconds(&s.RequestTimeout, 0, time.Second, time.Hour).live(), "30",
@@ -113,16 +125,16 @@ func (s *Server) limitKeys() keys {
 func (s *Server) clientKeys() keys {
 	return keys{
 		key("client_cert_header", boolean(&s.ClientCertHeader, false).live(), "true",
-			"Accept client certificates [in a header](../features/certificates.md#behind-a-proxy) from "+
+			"Accept client certificates [in a header](../features/tls.md#behind-a-proxy) from "+
 				"`trusted_proxies`"),
 		key("client_cert_header_name",
 			text(&s.ClientCertHeaderName, quoted("header name", headerProblem), "").as("", "`Client-Cert`").live(),
 			"X-Amzn-Mtls-Clientcert", "The header for `client_cert_header`"),
 		nested("tls", optional(&s.TLS, (*TLS).keys, s.checkOwnCertificate, checkPair)),
 		key("proxy_protocol", networks(&s.ProxyProtocol), "[10.0.0.0/8]",
-			"Balancers that must use [the PROXY protocol](../guide/access.md#the-proxy-protocol)"),
+			"Balancers that must use [the PROXY protocol](../guide/access.md#ip-addresses)"),
 		key("trusted_proxies", mayBeEmpty(&s.TrustedProxies, networks(&s.TrustedProxies)).live(), "[10.0.0.0/8]",
-			"[Proxies](../guide/access.md#addresses) whose `Forwarded`, `X-Forwarded-For`, `X-Forwarded-Proto` and "+
+			"[Proxies](../guide/access.md#ip-addresses) whose `Forwarded`, `X-Forwarded-For`, `X-Forwarded-Proto` and "+
 				"`X-Forwarded-Host` are trusted. Required with any `ip_filter`: `[]` for none"),
 		nested("ip_filter", part(s.IPFilter.keys()).live()),
 		nested("rate_limits", part(s.RateLimits.keys()).live()),

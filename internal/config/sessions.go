@@ -56,7 +56,7 @@ func (c *Sessions) check(s *section, tokens *JWT) {
 // sessionsKey declares a bucket's auth.sessions.
 func (a *BucketAuth) sessionsKey() keySpec {
 	return key("sessions", boolean(&a.Sessions, false).shownIf(func() bool { return a.Sessions }), "true",
-		"Accept the sessions of [tokens](../features/sessions.md) and of [access keys](../features/catalogs.md) that "+
+		"Accept the sessions of [tokens](../features/sessions.md) and of [access keys](../features/sessions.md#assumerole-and-credential-vending) that "+
 			"the bucket accepts. Needs `sessions.keys`")
 }
 
@@ -71,7 +71,7 @@ func checkSessions(buckets []*section, c *Config) {
 		case len(c.Sessions.Keys) == 0:
 			s.fail("sessions", "nobody could get one: give sessions.keys at the top of the file")
 		case !a.JWT.Enabled && len(a.SigV4) == 0:
-			s.fail("sessions", "a session has the rights of its token or key, and the bucket accepts no tokens "+
+			s.fail("sessions", "a session has the permissions of its token or key, and the bucket accepts no tokens "+
 				"and has no sigv4.keys")
 		case len(a.JWT.Issuers) > 0:
 			s.fail("sessions", "only tokens of the jwt section are exchanged, and the bucket has issuers of its own")

@@ -16,7 +16,7 @@ const (
 )
 
 func withAuth(keys string) string {
-	return "buckets: [{name: b, s3: {bucket: b}, auth: {" + keys + "}}]\n"
+	return "buckets: [{name: b, s3: {bucket: b}, cache: {ttl: 1h}, auth: {" + keys + "}}]\n"
 }
 
 // completeSessions adds what the keys of sessions require.

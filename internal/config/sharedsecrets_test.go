@@ -7,6 +7,7 @@ import (
 
 // withClient has further top-level keys, a bucket with a client, and further keys in the auth of another bucket.
 const withClient = `%s
+cache: {ttl: 1h}
 buckets:
 - {name: a, s3: {bucket: a}, auth: {enabled: true, jwt: {enabled: false}, sigv4: {keys: [{access_key: ANN, secret_key: %s}]}}}
 - {name: b, s3: {bucket: b}, auth: {%s}}`

@@ -28,7 +28,7 @@ func TestRequestsThatCannotBePassedOnGiveAWarning(t *testing.T) {
 			name = directory
 		}
 		text := fmt.Sprintf("buckets: [{name: %s, s3: {region: us-east-1, bucket: %s}, %s}]", name, c.s3, testkit.Stated(c.keys))
-		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+		_, warnings, err := parse("f", []byte(text+ttlLine), environment(), thisHost)
 		if got := fmt.Sprint(warnings); err != nil || !strings.Contains(got, c.want) || len(warnings) != min(1, len(c.want)) {
 			t.Errorf("%s: %s, %v", text, got, err)
 		}
@@ -48,7 +48,7 @@ func TestANameLikeThatOfADirectoryBucketGivesAWarning(t *testing.T) {
 		{"fast--x-s3-copy", "plain", 0},
 	} {
 		text := fmt.Sprintf("buckets: [{name: %s, s3: {region: us-east-1, bucket: %s}, auth: {enabled: false}}]", c.name, c.atS3)
-		_, warnings, err := parse("f", []byte(text), environment(), thisHost)
+		_, warnings, err := parse("f", []byte(text+ttlLine), environment(), thisHost)
 		if got := strings.Count(fmt.Sprint(warnings), "buckets[0].name: AWS SDKs take"); err != nil || got != c.want {
 			t.Errorf("%s: got %v, %v, want %d warnings about the name", text, warnings, err, c.want)
 		}

@@ -47,7 +47,7 @@ func (q *Queue) keys() keys {
 		key("ca_file", text(&q.CAFile, filePath, "").as("", "the system's").live(), "/etc/rookery/minio-ca.pem",
 			"CAs (PEM) that verify `url`"),
 		key("endpoint", text(&q.Endpoint, notifyingStore, "").as("", "unknown").live(), "https://minio.internal:9000",
-			"The store that sends to this queue. Event streams need it if several stores could be meant"),
+			"The origin that sends to this queue. Event streams need it if several origins could be meant"),
 		key("warm", boolean(&q.Warm, false).live(), "true", "Prewarm each new object"),
 	}
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -83,7 +84,7 @@ func TestAnIssuerThatSignsForOthersMustStateItsAudience(t *testing.T) {
 }
 
 func TestAFilterMustStateTheProxies(t *testing.T) {
-	const file = "server: {port: 80%s}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}%s}]"
+	const file = "server: {port: 80%s}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}%s}]" + ttlLine
 	const missing = "ip_filter: behind a balancer it would check the balancer's address: add server.trusted_proxies"
 	checkVerdict(t, fmt.Sprintf(file, "", ", ip_filter: {allowlist: [], blocklist: []}"), "")
 	for _, filter := range []string{", ip_filter: {allowlist: [192.0.2.0/24]}", ", ip_filter: {blocklist: [192.0.2.1]}"} {
@@ -151,7 +152,7 @@ func TestSeveralIssuersMustStateTheUserOfOpenFGA(t *testing.T) {
 		two     = "issuers: [{issuer: a, " + issuer + ", {issuer: b, " + issuer + "]"
 		missing = "authorization.openfga_user: is missing"
 		file    = "jwt: {enabled: true, %s}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: true, %s}, " +
-			"authorization: {type: openfga, openfga_url: http://h, openfga_store: S%s}}]"
+			"authorization: {type: openfga, openfga_url: http://h, openfga_store: S%s}}]" + ttlLine
 	)
 	for _, c := range []struct{ top, auth, want string }{
 		{two, "jwt: {enabled: true}", missing},
@@ -167,7 +168,7 @@ func TestSeveralIssuersMustStateTheUserOfOpenFGA(t *testing.T) {
 }
 
 func TestAHookThatReadsAddressesMustStateTheProxies(t *testing.T) {
-	const file = "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, hooks: {%s}}]"
+	const file = "buckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}, hooks: {%s}}]" + ttlLine
 	for _, hooks := range []string{
 		`request: [{when: "!cidr('10.0.0.0/8').containsIP(address)", deny: true}]`,
 		`request: [{rewrite: "cidr('10.0.0.0/8').containsIP(address) ? key : 'other'"}]`,
@@ -210,14 +211,48 @@ func TestCredentialsOfAPublicBucketGiveAWarning(t *testing.T) {
 }
 
 func TestADenyWhoseNamesAreListedGivesAWarning(t *testing.T) {
-	const file = `buckets: [{name: b, s3: {bucket: b}, %s, hooks: {request: [{match: "s/*", deny: true%s}]}}]`
+	const file = `buckets: [{name: b, s3: {bucket: b}, %s, hooks: {request: [{match: "s/*", deny: true%s}]}}]` + ttlLine
 	for rules, isListed := range map[string]bool{
 		"auth: {enabled: false}": false, "auth: {enabled: false}, anonymous_lists: true": true,
 		"auth: {enabled: true, jwt: {algorithm: HS256, secret: " + longSecret + "}}":                true,
 		"auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: " + longSecret + "}]}}": true,
 	} {
 		for _, hide := range []string{"", ", hide: true", ", hide: false"} {
-			checkWhetherWarned(t, fmt.Sprintf(file, rules, hide), "lists still show the names", isListed && hide == "")
+			checkWhetherWarned(t, fmt.Sprintf(file, rules, hide), "listings still show the keys", isListed && hide == "")
+		}
+	}
+}
+
+// An operator who upgrades learns of all missing lines in one run, and each message ends with its remedy.
+func TestOneRunReportsAllMissingStatements(t *testing.T) {
+	const text = `jwt: {enabled: true, algorithm: RS256, jwks_url: "https://i.test/k"}
+cache: {redis: {url: "redis://h"}}
+buckets:
+- {name: a, s3: {bucket: a, replicas: [{name: far, bucket: far}]}, ip_filter: {blocklist: [192.0.2.1]}}
+- {name: b, s3: {bucket: b}, auth: {enabled: true, sigv4: {keys: [{access_key: ANN, secret_key: ` + longSecret + `}]}}}
+- {name: c, s3: {bucket: c}, auth: {public: true}}`
+	want := []struct{ start, end string }{
+		{"jwt.audience: is missing", ""},
+		{"cache.redis.secret_file: is missing", ""},
+		{"buckets[0].auth: say who may read the bucket", "for clients with that key"},
+		{"buckets[0]: state the bucket's freshness", `"cache: {ttl: 1h}" to serve objects that are up to an hour old`},
+		{"buckets[0]: a replica may lag", `"stale_if_error: 0s" to fail with the primary`},
+		{"buckets[0].ip_filter: behind a balancer", ""},
+		{"buckets[1]: state the bucket's freshness", ""},
+		{"buckets[1].auth.jwt: is missing", ""},
+		{"buckets[2]: state the bucket's freshness", ""},
+		{"buckets[2].auth.enabled: is missing", ""},
+	}
+	_, _, err := parse("f", []byte(text), environment(), thisHost)
+	got, _ := errors.AsType[Errors](err)
+	if len(got) != len(want) {
+		t.Fatalf("got these errors, want %d:\n%v", len(want), err)
+	}
+	for i, w := range want {
+		message := got[i].Message
+		isCut := strings.HasSuffix(message, "…")
+		if isCut || !strings.HasPrefix(message, w.start) || !strings.HasSuffix(message, w.end) {
+			t.Errorf("got %q, want a whole message from %q to %q", message, w.start, w.end)
 		}
 	}
 }

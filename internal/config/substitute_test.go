@@ -63,6 +63,7 @@ log:
   level: ${LEVEL:-warn}
 admin: {port: ${ADMIN_PORT:-9081}} # a comment may say ${ANYTHING}
 cluster: {join: [${HOST}:7946, "dns+${N}.x:${PORT}"], expect: 1, gossip_key: ${KEY:-MDEyMzQ1Njc4OWFiY2RlZg==}}
+cache: {ttl: 1h}
 buckets: [{name: &name b, s3: {bucket: *name, endpoint: http://${HOST}:9000, secret_key: "$${N}", access_key: k}, auth: {enabled: false}}]
 `
 	c := mustParse(t, text, getenv)

@@ -29,7 +29,7 @@ func TestTiers(t *testing.T) {
 		{"memory_max_object: 11MiB", "[memory]", object.Tiers{}, "memory_max_object"},
 	} {
 		text := "cache: {" + c.cache + "}\nbuckets:\n  - name: b\n    s3: {bucket: bbb, " +
-			"region: eu-1}\n    auth: {enabled: false}\n    cache:\n      tiers: " + c.tiers
+			"region: eu-1}\n    auth: {enabled: false}\n    cache:\n      ttl: 1h\n      tiers: " + c.tiers
 		cfg, _, err := Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 		switch {
 		case c.problem != "" && (err == nil || !strings.Contains(err.Error(), c.problem)):

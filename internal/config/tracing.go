@@ -38,7 +38,7 @@ func (h *TracingHeader) keys() keys {
 		key("name", text(&h.Name, matching("header name", headerName.MatchString, "%q is not a header's name"),
 			"").must(), "Authorization",
 			"A header for the receiver, such as credentials"),
-		key("value", secret(&h.Value, anyText).must(), `"Bearer ${ADMIN_TOKEN}"`, "The field's value"),
+		key("value", secret(&h.Value, anyText).must(), `"Bearer ${ADMIN_TOKEN}"`, "The header's value"),
 	}
 }
 

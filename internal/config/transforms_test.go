@@ -13,7 +13,7 @@ import (
 func TestTransformsAreReadAndTheirURLsAreNotPrinted(t *testing.T) {
 	const url = "https://u:hidden@redact/x?key=hidden"
 	c := mustParse(t, `buckets: [{name: b, s3: {bucket: o}, transforms: {r: {url: "`+url+`", params: {lang: [en, "$${x}"]}}},
-  auth: {enabled: false}}]`, environment())
+  auth: {enabled: false}}]`+ttlLine, environment())
 	want := map[string]Transform{"r": {
 		URL: url, Version: "1", Params: map[string][]string{"lang": {"en", "${x}"}},
 		MaxInput: 64 * mib, MaxOutput: 64 * mib, Timeout: 30 * time.Second, MaxConcurrent: 8,
@@ -58,7 +58,7 @@ func TestHooksThatTransformOrDenyAreAccessRules(t *testing.T) {
 	const denies = "hooks: {request: [{match: a, deny: true}]}"
 	file := func(first, second string) string {
 		return tokensWithCondition + "buckets: [{name: b, s3: {bucket: data}, " + testkit.Stated(first) + "}, " +
-			"{" + testkit.Stated(second) + "}]"
+			"{" + testkit.Stated(second) + "}]" + ttlLine
 	}
 	const same = "name: c, s3: {bucket: data}"
 	for text, want := range map[string]string{

@@ -18,6 +18,6 @@ func (u *Uploads) keys(whose string, most int) keys {
 		key("max_size", size(&u.MaxBytes, 0, 1, math.MaxInt64).as("", "S3's"), "1GiB",
 			"Largest object or part uploaded "+whose+". Larger ones get 413"),
 		key("max_concurrent", integer(&u.MaxConcurrent, most, mostConnections), "100",
-			"Uploads "+whose+" at once, parts included. Further ones get 503 `SlowDown` with `Retry-After`"),
+			"Uploads "+whose+" at once, parts included. Further ones get 503 `SlowDown`"),
 	}
 }

@@ -52,10 +52,11 @@ func (v *Video) section() value {
 		key("max_index", size(&v.MaxIndexBytes, 32*mib, 1024, 256*mib), "64MiB",
 			"Limit on `moov` and `moof` boxes. Two hours at 30 fps need about 6 MiB"),
 		key("addresses", choice(&v.Addresses, AddressesOfName, oneOf(AddressesOfName, AddressesOfQuery)...), "query",
-			"How a playlist's addresses begin. "+
+			"How a playlist's URLs begin. "+
 				"`query` suits proxies that rename the file, but breaks VLC and GStreamer"),
 		key("ladder", texts(&v.Ladder, ladderSuffix), "[_360, _720]",
-			"Suffixes of pre-encoded files, such as `film_360.mp4`, for one playlist. The client needs access to each"),
+			"Suffixes of pre-encoded files, such as `video_360.mp4`, for one playlist. "+
+				"The client needs access to each"),
 	}, v.check)
 }
 

@@ -7,7 +7,8 @@ import (
 )
 
 func withVideo(section string) string {
-	return "buckets:\n  - name: b\n    s3: {bucket: b, region: us-east-1}\n    video: " + section + "\n    auth: {enabled: false}\n"
+	return "buckets:\n  - name: b\n    s3: {bucket: b, region: us-east-1}\n    video: " + section +
+		"\n    auth: {enabled: false}\n    cache: {ttl: 1h}\n"
 }
 
 func TestVideo(t *testing.T) {

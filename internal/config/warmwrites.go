@@ -26,7 +26,7 @@ func (b *Bucket) WarmWriteFor(name string) *WarmWrite {
 func (w *WarmWrite) keys() keys {
 	return keys{
 		key("match", text(&w.Match, namePattern, "").must(), `"*.parquet"`,
-			"Name pattern of uploads to [read back](../guide/writes.md#warm-large-uploads). The first match applies"),
+			"Key pattern of uploads to [read back](../guide/writes.md#warm-large-uploads). The first match applies"),
 		key("max_size", size(&w.MaxBytes, 256*mib, 1, math.MaxInt64).as("", "`256MiB`; no limit with `tail`"), "20GiB",
 			"Larger objects are not read back"),
 		key("tail", size(&w.TailBytes, 0, 0, math.MaxInt64).as("", "the whole object"), "8MiB",

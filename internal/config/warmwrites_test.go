@@ -8,7 +8,7 @@ import (
 func TestFirstRuleForWarmWritesApplies(t *testing.T) {
 	text := `buckets: [{name: b, s3: {bucket: bbb, region: eu-1}, cache: {warm_writes: [
 		{match: "ckpt/*/model*", max_size: 20GiB}, {match: "*.parquet", tail: 8MiB},
-		{match: "*.orc", tail: 1MiB, max_size: 1GiB}, {match: "ckpt/*"}]}, auth: {enabled: false}}]`
+		{match: "*.orc", tail: 1MiB, max_size: 1GiB}, {match: "ckpt/*"}]}, auth: {enabled: false}}]` + ttlLine
 	cfg, _, err := Parse("test", []byte(text), func(string) (string, bool) { return "", false })
 	if err != nil {
 		t.Fatal(err)

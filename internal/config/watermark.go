@@ -34,7 +34,7 @@ const mostMarks = 8
 func (b *Bucket) watermarkKeys(w *Watermark) keys {
 	return keys{
 		key("match", text(&w.Match, namePattern, "").as("", "required, or `glob`"), `"previews/*"`,
-			"Name pattern for [watermarks](../features/images.md#watermarks). The first match applies"),
+			"Key pattern for [watermarks](../features/images.md#watermarks). The first match applies"),
 		key("glob", oneOrMore(&w.Globs, namePattern), `["previews/**/*.jpg", "*.pn?"]`,
 			"Instead of `match`: `*` and `?` stop at a slash, and `**` does not"),
 		nested("marks", list(&w.Marks, (*Mark).keys, (*Mark).check, b.checkMarkClaims)),
@@ -44,7 +44,7 @@ func (b *Bucket) watermarkKeys(w *Watermark) keys {
 }
 
 var namePattern = matching("text", func(pattern string) bool { return !strings.HasPrefix(pattern, "/") },
-	"%q: want an object's name, without the bucket's path and a slash in front")
+	"%q: want an object's key, without the bucket's path and a slash in front")
 
 var (
 	matchWildcards = strings.NewReplacer(`\*`, `.*`)

@@ -25,7 +25,7 @@ func TestWritesNeedAKeyThatMayWrite(t *testing.T) {
 		writes + token + ", delete_claims: [{path: /a/**}]}}}]": "",
 		writes + key + ", actions: [write, all]}]}}}]":          "want read, list, write, delete or original",
 	} {
-		_, _, err := parse("f", []byte("cluster: {expect: 1}\n"+text), environment(), thisHost)
+		_, _, err := parse("f", []byte("cluster: {expect: 1}\n"+text+ttlLine), environment(), thisHost)
 		if got := fmt.Sprint(err); want == "" && err != nil || !strings.Contains(got, want) && want != "" {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}

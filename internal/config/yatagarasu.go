@@ -29,7 +29,7 @@ func (c *Config) oldKeys() keys {
 		})),
 		nested("metrics", part(append(obsolete("metrics"),
 			key("port", moved("admin.port", integer(&c.Admin.Port, 0, maxPort)), "9090",
-				"`/metrics` is on the admin listener, "+
+				"`/metrics` is on the admin port, "+
 					"which only this machine reaches unless `admin.address` says otherwise"),
 		))),
 	}, obsolete("")...)
@@ -48,7 +48,7 @@ func (l *Log) oldKeys() keys {
 func oldTracingKeys() keys {
 	const onlyOTLP = "traces are sent as OTLP over HTTP: leave it out or say otlp"
 	exporter := value{
-		outcome: refusedKey, why: onlyOTLP, schema: schema{"const": "otlp"}, read: func(s *section, key string) {
+		outcome: refusedKey, schema: schema{"const": "otlp"}, read: func(s *section, key string) {
 			is := "otlp"
 			if text(&is, plainText, is).read(s, key); is != "otlp" {
 				s.fail(key, "%s", onlyOTLP)
@@ -128,7 +128,7 @@ func (c *Cache) oldMemoryKeys() keys {
 			"`cache.memory`, in MiB"),
 		key("default_ttl_seconds", moved("cache.freshness.default",
 			units(&c.Freshness.Default, time.Second, 0, 0, int(longest/time.Second))).
-			after(func(*section) { c.Freshness.HasDefault = true }), "3600", ""),
+			after(func(*section) { useDefault(&c.Freshness) }), "3600", ""),
 	}, obsolete("cache.memory")...)
 }
 

@@ -353,7 +353,7 @@ var oldKeys = []struct {
 		"observability.slow_query.threshold_ms", `250`, does(func(c *Config) any { return c.Log.Slow },
 			250*time.Millisecond, "e2e/inprocess TestOldKeysForClients"),
 	},
-	{"metrics.enabled", `false`, warns("/metrics is always on the admin listener")},
+	{"metrics.enabled", `false`, warns("/metrics is always on the admin port")},
 	{
 		"metrics.port", `9090`, does(func(c *Config) any { return c.Admin.Port }, 9090,
 			"cmd/rookery TestAnExampleConfigurationOfYatagarasuStarts"),

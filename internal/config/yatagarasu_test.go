@@ -96,7 +96,7 @@ func TestOldFileStarts(t *testing.T) {
 
 func TestOldSecondsAndMegabytesFromTheEnvironment(t *testing.T) {
 	const text = `
-cache: {memory: {max_cache_size_mb: "${MB}"}}
+cache: {memory: {max_cache_size_mb: "${MB}"}, ttl: 1h}
 buckets: [{name: b, s3: {bucket: o, timeout: "${SECONDS}"}, auth: {enabled: false}}, {name: d, s3: {bucket: o,
      timeout: "${DURATION}"}, auth: {enabled: false}}]`
 	getenv := environment("MB", "100", "SECONDS", "3", "DURATION", "250ms")
@@ -214,7 +214,7 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 
 func TestUnsupportedBucketSettingsAreRefused(t *testing.T) {
 	const at = "buckets:\n- name: b\n  s3: {bucket: o}\n  "
-	checkRefusals(t, "\n"+noProxies, []refusal{
+	checkRefusals(t, ttlLine+noProxies, []refusal{
 		{
 			at + `ip_filter: {allowlist: [10.0.0.0/33]}`,
 			`4:27: buckets[0].ip_filter.allowlist: "10.0.0.0/33" is not a network such as 10.0.0.0/8, nor an address`,
@@ -265,7 +265,8 @@ func TestOldReplicas(t *testing.T) {
 		Routing: ByPriority, MaxConns: 50, PoolGrows: true, Protection: defaultProtection(),
 	}
 	for _, first := range []string{"", "\n      bucket: acme\n      region: us-west-2\n      access_key: A\n      secret_key: S"} {
-		c := mustParse(t, "buckets:\n  - name: b\n    auth: {enabled: false}\n    s3:"+first+replicas, environment())
+		text := "buckets:\n  - name: b\n    auth: {enabled: false}\n    s3:" + first + replicas + ttlLine
+		c := mustParse(t, text, environment())
 		if !reflect.DeepEqual(c.Buckets[0].S3, want) {
 			t.Errorf("got  %+v\nwant %+v", c.Buckets[0].S3, want)
 		}
@@ -274,7 +275,7 @@ func TestOldReplicas(t *testing.T) {
 
 func TestCacheDiskEnabledGivesAWarning(t *testing.T) {
 	const text = `cluster: {gossip_key: MDEyMzQ1Njc4OWFiY2RlZg==}
-cache: {disk: {enabled: false}}
+cache: {disk: {enabled: false}, ttl: 1h}
 buckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}}]`
 	_, warnings, err := parse("f", []byte(text), environment(), thisHost)
 	if err != nil {

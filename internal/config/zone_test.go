@@ -13,7 +13,7 @@ func zoneFiles(t *testing.T, node, spread string, files map[string]string) (dir 
 	t.Helper()
 	dir = t.TempDir()
 	files["rookery.yaml"] = fmt.Sprintf("node: {name: n, %s}\ncluster: {spread: %s}\n"+
-		"admin: {token_file: DIR/token}\nbuckets: [{name: b, s3: {bucket: b}, auth: {enabled: false}}]", node, spread)
+		"admin: {token_file: DIR/token}"+oneBucket, node, spread)
 	files["token"] = "first"
 	for name, text := range files {
 		writeIn(t, dir, name, strings.ReplaceAll(text, "DIR", dir))

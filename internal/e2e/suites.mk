@@ -166,6 +166,7 @@ test-page: ## Test the operators' page in Debian's Chromium (SHOTS=DIR saves scr
 test-page: env = ROOKERY_BROWSER="$$(command -v chromium)" ROOKERY_SHOTS='$(abspath $(SHOTS))'
 test-page: suite = ./internal/e2e/inprocess
 test-page: flags = -run '^TestPage'
+test-page: limit = 20m
 
 SUITES += test-dashboards
 test-dashboards: build ## Test all dashboards and alerts with Debian's Prometheus

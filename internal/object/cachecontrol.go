@@ -13,25 +13,33 @@ type CacheControl struct {
 	MaxStale time.Duration
 	MinFresh time.Duration // 0: none
 
-	// Confirms marks the directives of a confirmed read: an S3 client reads a name without a chosen lifetime. While S3
-	// fails, such a read gets a cached object only within Freshness.ChosenStaleIfError.
-	Confirms bool
-	// IsConfirmed says that S3 has confirmed a version for this reader already. The reader accepts a cached object of
-	// any age, and compares the versions itself.
-	IsConfirmed bool
+	// IsStrong marks a strongly consistent read. Together with NoCache, it still allows a stated stale-if-error window.
+	// Without NoCache, the read names its version, and accepts a revalidation of the last NamedVersionTTL.
+	IsStrong bool
+	// IsRevalidated says that the reader has had its revalidation already. It accepts a cached object of any age, and
+	// compares the versions itself.
+	IsRevalidated bool
 }
 
 // AnyAge is a value for max-age or max-stale that is so high that every cached object meets it.
 const AnyAge = 50 * 365 * 24 * time.Hour
 
-// IsConfirming reports whether the directives, which may be nil, are those of a confirmed read.
-func (c *CacheControl) IsConfirming() bool { return c != nil && c.Confirms }
+// IsStrongRead reports whether the directives, which may be nil, are those of a strongly consistent read.
+func (c *CacheControl) IsStrongRead() bool { return c != nil && c.IsStrong }
 
-// AfterConfirmation returns the directives for a further read by a reader whose version S3 has just confirmed. c may be
-// nil. The max-age refuses a cached 404.
-func (c *CacheControl) AfterConfirmation() *CacheControl {
+// MustRevalidate reports whether the directives, which may be nil, are those of a strongly consistent read that the
+// cache cannot answer alone.
+func (c *CacheControl) MustRevalidate() bool { return c.IsStrongRead() && c.NoCache }
+
+// NamesVersion reports whether the directives, which may be nil, are those of a strongly consistent read that names
+// its version.
+func (c *CacheControl) NamesVersion() bool { return c.IsStrongRead() && !c.NoCache && !c.IsRevalidated }
+
+// AfterRevalidation returns the directives for a further read by a reader whose version has just been revalidated. c
+// may be nil. The max-age refuses a cached 404.
+func (c *CacheControl) AfterRevalidation() *CacheControl {
 	noStore := c != nil && c.NoStore
-	return &CacheControl{NoStore: noStore, MaxAge: AnyAge, MaxStale: AnyAge, Confirms: true, IsConfirmed: true}
+	return &CacheControl{NoStore: noStore, MaxAge: AnyAge, MaxStale: AnyAge, IsStrong: true, IsRevalidated: true}
 }
 
 // NoLimit stands for a limit that the client did not set.
@@ -69,11 +77,11 @@ func (l *Lifetime) For(age time.Duration, c *CacheControl) Use {
 	switch {
 	case c.NoCache, c.MinFresh > 0 && age+c.MinFresh > l.Fresh:
 		return UseNot
-	case c.IsConfirmed:
+	case c.IsRevalidated:
 		return UseFresh
 	case c.MaxAge != NoLimit && age > c.MaxAge && !(fresh && l.Immutable):
 		return UseNot
-	case fresh:
+	case fresh, c.acceptsRecent(age):
 		return UseFresh
 	case c.MaxStale != NoLimit && stale <= c.MaxStale && !l.Strict:
 		return UseStale
@@ -83,6 +91,11 @@ func (l *Lifetime) For(age time.Duration, c *CacheControl) Use {
 	return UseNot
 }
 
+// acceptsRecent reports whether a read that names its version accepts a revalidation of that age.
+func (c *CacheControl) acceptsRecent(age time.Duration) bool {
+	return c.NamesVersion() && age < NamedVersionTTL
+}
+
 // WithNoCache returns a copy of the directives, which may be nil, with no-cache added. A node needs it for objects that
 // were written through it and are not purged everywhere yet: their owner may hold a lease, and must be told to ask S3.
 func (c *CacheControl) WithNoCache() *CacheControl {
@@ -90,6 +103,6 @@ func (c *CacheControl) WithNoCache() *CacheControl {
 	if c != nil {
 		strict = *c
 	}
-	strict.NoCache, strict.Confirms, strict.IsConfirmed = true, false, false
+	strict.NoCache, strict.IsStrong, strict.IsRevalidated = true, false, false
 	return &strict
 }

@@ -7,12 +7,13 @@ import (
 )
 
 // Freshness is a bucket's caching policy. The origin's directives override the defaults, Override overrides
-// both, and Max caps the result.
+// both, and Max and a TTL that is an UpperBound cap the result.
 type Freshness struct {
-	Default              time.Duration // freshness lifetime (RFC 9111 §4.2)
+	Default              time.Duration // the TTL, or freshness lifetime (RFC 9111 §4.2)
+	Basis                Basis         // what Default means
 	StaleWhileRevalidate time.Duration // RFC 5861 §3
 	StaleIfError         time.Duration // RFC 5861 §4
-	// NotFound and Forbidden are how long a 404 and a 403 from S3 are cached.
+	// NotFound and Forbidden are the TTLs of a 404 and a 403 from S3, before NegativeTTL limits them.
 	NotFound, Forbidden time.Duration
 	// IgnoreOrigin ignores all of the origin's caching directives, no-store and private included, except
 	// "Vary: *".
@@ -38,15 +39,20 @@ type Freshness struct {
 	// Unsettled also limits the lifetime and the HEADs of objects whose headers S3 will change by itself, such as those
 	// with a restore in progress. It may be nil.
 	Unsettled *Freshness
-	// IsPreset says that a profile or a mirror has chosen the lifetimes. HasDefault and HasStaleIfError say that the
-	// configuration file sets these times, so they are not the built-in ones.
-	IsPreset, HasDefault, HasStaleIfError bool
+	// IsPreset says that a profile or a mirror has set the TTLs.
+	IsPreset bool
+	// HasStaleWhileRevalidate and HasStaleIfError say that the configuration file states these windows.
+	HasStaleWhileRevalidate, HasStaleIfError bool
+	// IsSuspended says that the TTL does not hold at present; see Unfollowed.
+	IsSuspended bool
+	// TTLFrom is the earliest revalidation that starts a TTL. Earlier ones may be older than a list has shown.
+	TTLFrom time.Time
 
 	Override, Max Windows
 }
 
-// OnHead says when a client's HEAD of a fresh object is confirmed at S3. Tools open a file with a HEAD, and then
-// read ranges that must all be of that version.
+// OnHead says when a client's HEAD revalidates a fresh object. Tools open a file with a HEAD, and then read ranges that
+// must all be of that version.
 type OnHead uint8
 
 // The values of OnHead. No HEAD is confirmed if S3 has confirmed the object within the last second, or if it is
@@ -109,6 +115,10 @@ func (f Freshness) Lifetime(i *Info) Lifetime {
 		l.Keep = false
 	}
 	f.applyWindows(&l)
+	f.applyBound(&l)
+	if !i.Validated.IsZero() && i.Validated.Before(f.TTLFrom) {
+		l.Fresh, l.StaleWhileRevalidate = 0, 0
+	}
 	if i.Replica || mayExpire || f.Unsettled != nil {
 		f.shorten(&l, i)
 	}
@@ -137,56 +147,10 @@ func (f *Freshness) shorten(l *Lifetime, i *Info) {
 	}
 }
 
-// HasChosenLifetime reports whether the operator has said how long objects may be served without asking S3. If not, S3
-// confirms each read of an S3 client. An object's own headers are no such choice.
-func (f *Freshness) HasChosenLifetime() bool {
-	hasOverride := f.Override.Fresh != nil && *f.Override.Fresh > 0
-	hasDefault := f.HasDefault && f.Default > 0
-	return f.IsPreset || f.Immutable || hasDefault || hasOverride
-}
-
-// Unfollowed returns the policy that replaces f while a bucket with the profile followed gets no events. S3 then
-// confirms each read, unless the objects are immutable.
-func (f Freshness) Unfollowed() Freshness {
-	f.NotFound, f.Forbidden = 0, 0
-	if !f.Immutable {
-		f.Max.Fresh, f.Max.StaleWhileRevalidate, f.OnHead = new(time.Duration), new(time.Duration), ConfirmAlways
-	}
-	return f
-}
-
-// ChosenStaleIfError returns the age up to which a read that S3 should confirm may get a cached object while S3 fails.
-// It is zero unless the configuration file sets stale_if_error.
-func (f *Freshness) ChosenStaleIfError() time.Duration {
-	var l Lifetime
-	if f.HasStaleIfError {
-		l.StaleIfError = f.StaleIfError
-	}
-	f.applyWindows(&l)
-	return l.StaleIfError
-}
-
 // applyWindows applies Override and Max.
 func (f *Freshness) applyWindows(l *Lifetime) {
 	f.Override.apply(l, func(_, own time.Duration) time.Duration { return own })
 	f.Max.apply(l, func(said, most time.Duration) time.Duration { return min(said, most) })
-}
-
-// RevalidatesEveryRead reports whether no object, 404 or 403 is served without S3, whatever its headers say.
-func (f *Freshness) RevalidatesEveryRead() bool {
-	isZero := func(standard time.Duration, override, most *time.Duration) bool {
-		switch {
-		case most != nil && *most == 0:
-			return true
-		case override != nil:
-			return *override == 0
-		}
-		return standard == 0 && (f.IgnoreOrigin || f.IgnoreLifetimes)
-	}
-	hasNoWindow := isZero(f.Default, f.Override.Fresh, f.Max.Fresh) &&
-		isZero(f.StaleWhileRevalidate, f.Override.StaleWhileRevalidate, f.Max.StaleWhileRevalidate) &&
-		isZero(f.StaleIfError, f.Override.StaleIfError, f.Max.StaleIfError)
-	return f.NotFound == 0 && f.Forbidden == 0 && (f.Unstored || hasNoWindow)
 }
 
 // FollowsHeaders reports whether an object's own headers decide how long it is fresh.
@@ -262,59 +226,4 @@ func (d *directives) expire(value string, made time.Time) {
 		left = max(0, t.Sub(made))
 	}
 	d.expires = first(d.expires, left)
-}
-
-// FreshnessRule is the policy for the objects of a bucket whose names match a pattern.
-type FreshnessRule struct {
-	Match string // a shape, or a pattern in which "*" stands for any text, slashes included
-	Freshness
-}
-
-// FreshnessRules are a bucket's rules. The first that matches applies.
-type FreshnessRules []FreshnessRule
-
-// otherSpelling is the policy for a name such as a//b at a store that may take it for a/b. A write to a/b cannot purge
-// all such names.
-var otherSpelling = Freshness{Unstored: true}
-
-// For returns the policy for an object's name; other is that of objects without a rule.
-func (r FreshnessRules) For(name string, other *Freshness) *Freshness {
-	if other.MayResolvePaths && !isPlain(name) {
-		return &otherSpelling
-	}
-	for i := range r {
-		if r[i].Matches(name) {
-			return &r[i].Freshness
-		}
-	}
-	return other
-}
-
-// Matches reports whether a name matches a pattern in which "*" stands for any text. It runs on each hit, so it does
-// not allocate. It compares the ends first, where most names differ.
-func Matches(pattern, name string) bool {
-	last := strings.LastIndexByte(pattern, '*')
-	if last < 0 {
-		return name == pattern
-	}
-	name, ok := strings.CutSuffix(name, pattern[last+1:])
-	if !ok {
-		return false
-	}
-	part, inner, _ := strings.Cut(pattern[:last], "*")
-	name, ok = strings.CutPrefix(name, part)
-	for ok && inner != "" {
-		part, inner, _ = strings.Cut(inner, "*")
-		_, name, ok = strings.Cut(name, part)
-	}
-	return ok
-}
-
-// Unfollowed returns the rules with Freshness.Unfollowed as their policies.
-func (r FreshnessRules) Unfollowed() FreshnessRules {
-	r = slices.Clone(r)
-	for i := range r {
-		r[i].Freshness = r[i].Unfollowed()
-	}
-	return r
 }

@@ -98,9 +98,28 @@ func (i *Info) Made() time.Time {
 	return i.Validated
 }
 
-// IsConfirmedBy reports whether both infos have the same strong ETag and Last-Modified.
+// IsConfirmedBy reports whether both infos have the same strong ETag and Last-Modified, and no different version ids.
 func (i *Info) IsConfirmedBy(other *Info) bool {
-	return i.Strong() && i.Version == other.Version && i.LastModified.Equal(other.LastModified)
+	return i.Strong() && i.Version == other.Version && i.LastModified.Equal(other.LastModified) &&
+		!i.hasOtherID(other.Get(VersionIDField))
+}
+
+// VersionIDField is the header in which S3 names an object's version id.
+const VersionIDField = "X-Amz-Version-Id"
+
+// UsableVersionID returns the id by which this version of the key can still be read after an overwrite, or "".
+func (i *Info) UsableVersionID(key Key) string {
+	id := i.Get(VersionIDField)
+	if IsVersionID(id) && key.Version == "" && key.Variant == "" && i.Strong() {
+		return id
+	}
+	return ""
+}
+
+// hasOtherID reports whether the info has a version id, and a response names another one.
+func (i *Info) hasOtherID(named string) bool {
+	own := i.Get(VersionIDField)
+	return own != "" && named != "" && own != named
 }
 
 // IsVariantOf reports whether the info is that of a variant of this version of an object, with the same headers.

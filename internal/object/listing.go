@@ -70,3 +70,19 @@ func (i *Info) IsRenewableAt(at time.Time) bool {
 	}
 	return true
 }
+
+// CompressedPageBytes estimates from above the memory that a page with these names needs in the cache of lists. It
+// assumes that each name is random after the part that it shares with its neighbour.
+func CompressedPageBytes[Name string | []byte](count int, nameAt func(i int) Name) int64 {
+	const perPage, perName = 1024, 36
+	var previous Name
+	size := perPage
+	for i := range count {
+		name, shared := nameAt(i), 0
+		for shared < min(len(name), len(previous)) && name[shared] == previous[shared] {
+			shared++
+		}
+		size, previous = size+perName+(len(name)-shared)*3/4, name
+	}
+	return int64(size)
+}

@@ -13,10 +13,11 @@ import (
 var ErrNotModified = errors.New("not modified")
 
 // NotModified is ErrNotModified with the validators of the 304. An entry may only be renewed if
-// both match its own.
+// they match its own.
 type NotModified struct {
 	ETag         string    // "" if the 304 had none
 	LastModified time.Time // zero if the 304 had none
+	VersionID    string    // "" if the 304 had none
 	// Header holds the caching fields of the 304, which replace those of the entry (RFC 9111 §3.2).
 	Header    []Field
 	Validated time.Time // as in Info
@@ -24,11 +25,11 @@ type NotModified struct {
 }
 
 // Renew returns the info renewed by the 304, and whether the 304 confirms it: with an equal strong
-// ETag and an equal Last-Modified. A 304 with neither confirms the requested version. The caller
-// sets the purge index.
+// ETag, an equal Last-Modified, and no other version id. A 304 with none of them confirms the requested
+// version. The caller sets the purge index.
 func (e *NotModified) Renew(i *Info) (Info, bool) {
 	sameDate := e.LastModified.Equal(i.LastModified) || e.ETag == "" && e.LastModified.IsZero()
-	if !i.Strong() || e.ETag != "" && e.ETag != i.ETag || !sameDate {
+	if !i.Strong() || e.ETag != "" && e.ETag != i.ETag || !sameDate || i.hasOtherID(e.VersionID) {
 		return Info{}, false
 	}
 	renewed := *i
@@ -89,21 +90,11 @@ type Fetched struct {
 	// context, the error wraps io.ErrUnexpectedEOF. The bytes before that are valid, and the rest
 	// may be fetched with IfMatch. Never nil.
 	Body io.ReadCloser
+	// IsBuffered says that all of Body has arrived, so that reading it cannot wait for the origin.
+	IsBuffered bool
 	// Socket and Slot are for a reader that may pause, or close Body early. Either may be nil.
 	Socket Socket
 	Slot   Slot
-	// Hedger is set if the origin is configured to hedge, and knows how long its responses usually take.
-	Hedger Hedger
-}
-
-// Hedger decides whether the rest of a body that pauses may be requested a second time. Calls must not overlap.
-type Hedger interface {
-	// Delay returns how long the body may pause before it is hedged.
-	Delay() time.Duration
-	// Reserve reports whether the second request may be sent now. If not, the reader may ask again later.
-	Reserve() bool
-	// End is called when the body is no longer read. isReplaced is true if a second request has taken over.
-	End(isReplaced bool)
 }
 
 // Socket is the connection that a body arrives on. Safe for concurrent use.

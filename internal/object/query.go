@@ -83,4 +83,6 @@ type Document struct {
 	Replica   bool // as in Info
 	// Entries are the objects in a list that S3 has just answered.
 	Entries []ListEntry
+	// CompressedBytes is CompressedPageBytes of a list's keys, even if Entries was skipped.
+	CompressedBytes int64
 }

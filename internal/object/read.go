@@ -57,6 +57,9 @@ type ReadRequest struct {
 	Tree    TreeRequest
 	// Priority is that of the read's requests to S3; nil stands for a client's. It is not sent to other nodes.
 	Priority *Priority
+	// HasMissedHere says that the client's node has looked for a plain hit, and so need not look again if it owns the
+	// key. It is not sent to other nodes.
+	HasMissedHere bool
 	// OnQueued becomes Attempt.OnQueued of a HEAD that only this read waits for. It may be nil, and is not sent to
 	// other nodes. It is a pointer so that a ReadRequest stays comparable.
 	OnQueued *func(waits bool)
@@ -75,7 +78,7 @@ const (
 	ToRead       Purpose = 0
 	ToReadPinned Purpose = 1 // a read of a range for which the client names the version, with If-Match or If-Range
 	// ToOpen is a read that ranges may follow which must be of the same version: a client's HEAD (see OnHead), or a
-	// range that names no version, if no lifetime is chosen for its object.
+	// range that names no version (see Freshness.ChecksRanges).
 	ToOpen Purpose = 2
 	// ToRecheck requests the info of an object that seems to have changed. The owner revalidates the info with S3, at
 	// most once a second.
@@ -91,6 +94,9 @@ const (
 func (r *ReadRequest) OnlyStored() bool {
 	return r.OnlyIfHave || r.CacheControl != nil && r.CacheControl.OnlyIfCached
 }
+
+// MayLeaveEarly reports whether the read is a client's GET without a range. Such a client may want only the beginning.
+func (r *ReadRequest) MayLeaveEarly() bool { return r.Range.Kind == Whole && !r.Prewarm }
 
 // Accepts reports whether an info has all that the reader needs.
 func (r *ReadRequest) Accepts(info *Info) bool { return r.AcceptsPartial || !info.Partial }

@@ -142,6 +142,22 @@ func (all Views) Twins(of Key) []Key {
 	return all.Shown(v.Bucket, key)
 }
 
+// ForTwins returns, for each configured name, the views that Twins needs for that bucket's objects.
+func (all Views) ForTwins() map[string]Views {
+	byName := map[string]Views{}
+	for _, own := range all {
+		if _, isReplica := byName[own.Name]; isReplica || own.Name == Every {
+			continue
+		}
+		for _, v := range all {
+			if v.Name == own.Name || v.Bucket == own.Bucket || v.Name == own.Bucket || v.Name == Every {
+				byName[own.Name] = append(byName[own.Name], v)
+			}
+		}
+	}
+	return byName
+}
+
 // Beside returns a view for each other configured bucket that shows a part of the same bucket at S3.
 func (all Views) Beside(own View) (others Views) {
 	for _, v := range all {

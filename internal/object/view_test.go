@@ -101,3 +101,25 @@ func TestEveryBucket(t *testing.T) {
 		}
 	}
 }
+
+func TestForTwinsLeavesOutOnlyIrrelevantViews(t *testing.T) {
+	named := Views{
+		{Name: "all", Bucket: "acme"},
+		{Name: "all", Bucket: "copy"},
+		{Name: "team", Bucket: "acme", Prefix: "a/"},
+		{Name: "copy", Bucket: "far"},
+		{Name: "mirror", Bucket: "copy"},
+		{Name: "far", Bucket: "far"},
+	}
+	for _, all := range []Views{named, append(Views{{Name: Every, Bucket: Every, Prefix: "a/"}}, named...)} {
+		byName := all.ForTwins()
+		for _, v := range named {
+			for _, name := range []string{"x", "a/x"} {
+				key := Key{Bucket: v.Name, Name: name}
+				if got, want := byName[v.Name].Twins(key), all.Twins(key); !slices.Equal(got, want) {
+					t.Errorf("%v has the twins %v, want %v", key, got, want)
+				}
+			}
+		}
+	}
+}

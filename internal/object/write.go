@@ -37,9 +37,6 @@ type Write struct {
 	// Trailer names the checksum that follows the body; "" for none. TrailerValue returns it after Body's end.
 	Trailer      string
 	TrailerValue func() string
-	// Hold reads Body, or a reader around it, to its end, and returns a copy that lasts until S3 has answered. A part
-	// with a Trailer must have it. It is called at most once, on the goroutine that sends the write.
-	Hold func(body io.Reader) (io.Reader, error)
 	// Source is the object that the request copies; nil for none. For S3 its Bucket is the name there.
 	Source *Key
 	// Deletes is the body of DeleteObjects, in place of Body, unless Signed is set.
@@ -144,3 +141,6 @@ type Written struct {
 
 // Get returns the first value of the named header field, whose name must be in canonical form, or "".
 func (w *Written) Get(name string) string { return valueOf(w.Header, name) }
+
+// WriterAgent is the User-Agent of the writes that a node signs. MinIO repeats it in their events.
+const WriterAgent = "rookery"

@@ -3,10 +3,8 @@ package origin
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
-	"rookery/internal/lib/lazyctx"
 	"rookery/internal/object"
 )
 
@@ -18,45 +16,40 @@ const maxAbandoned = 5
 // abandonedCountsFor is how long such a request counts, so that five requests that hang do not end all others.
 const abandonedCountsFor = 5 * time.Second
 
-// abandonable is the part of an admission that ends its request when the last client has left.
-type abandonable struct {
-	count   *atomic.Int32 // of the replica's abandoned requests that go on
-	ctx     lazyctx.Context
-	unwatch func()
-	counted *time.Timer // takes the request out of count; nil unless it has been counted
-}
-
-// watchClients makes the request end when its clients have left, until keepRunning is called. Optional requests have no
-// clients, and a request without an object.Wait ends with its reader's context.
-func (a *admission) watchClients() {
-	if a.Wait == nil || a.Wait.Clients == nil || rulesOf(a.Priority.Kind()).isOptional {
+// watchClients makes the request end when its clients have left, until ignoreClients is called. Optional requests have
+// no clients, and a request without an object.Wait ends with its reader's context.
+func (r *request) watchClients() {
+	if r.Wait == nil || r.Wait.Clients == nil || rulesOf(r.Priority.Kind()).isOptional {
 		return
 	}
-	own := &abandonable{count: &a.abandoned}
-	a.ctx = own.ctx.Init(a.ctx)
-	a.clients, own.unwatch = own, a.Wait.WhenAbandoned(own.abandon)
+	r.makeCancelable()
+	r.watchesClients = true
+	r.Wait.Add(r)
 }
 
-func (b *abandonable) abandon() {
-	if b.count.Add(1) <= maxAbandoned {
-		b.counted = time.AfterFunc(abandonedCountsFor, func() { b.count.Add(-1) })
+// Abandon implements object.Abandonable.
+func (r *request) Abandon() {
+	if r.abandoned.Add(1) <= maxAbandoned {
+		r.abandonTimer = time.AfterFunc(abandonedCountsFor, func() { r.abandoned.Add(-1) })
 		return
 	}
-	b.count.Add(-1)
-	b.ctx.Cancel(object.ErrAbandoned)
+	r.abandoned.Add(-1)
+	r.cancel(object.ErrAbandoned)
 }
 
-// keepRunning ends what watchClients has begun. isAbandoned then says whether that was too late.
-func (a *admission) keepRunning() {
-	b := a.clients
-	if b == nil {
+// ignoreClients ends what watchClients has begun. isAbandoned then says whether that was too late.
+func (r *request) ignoreClients() {
+	if !r.watchesClients {
 		return
 	}
-	b.unwatch()
-	if b.counted != nil && b.counted.Stop() {
-		b.count.Add(-1)
+	r.watchesClients = false
+	r.Wait.Remove(r)
+	if r.abandonTimer != nil && r.abandonTimer.Stop() {
+		r.abandoned.Add(-1)
 	}
 }
 
 // isAbandoned reports whether the request has been cancelled because its clients had left.
-func (a *admission) isAbandoned() bool { return errors.Is(context.Cause(a.ctx), object.ErrAbandoned) }
+func (r *request) isAbandoned() bool {
+	return r.ctx.Err() != nil && errors.Is(context.Cause(r.ctx), object.ErrAbandoned)
+}

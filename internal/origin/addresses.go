@@ -138,19 +138,18 @@ func (s *addresses) probe(
 ) (*object.AddressError, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
-	admitted, err := s.replica.admitAlone(ctx, "", object.Attempt{Priority: object.NewPriority(kind)})
-	if err != nil {
+	r := &request{replica: s.replica, ctx: ctx}
+	r.Priority = object.NewPriority(kind)
+	if err := r.admit(); err != nil {
 		return nil, err
 	}
-	defer admitted.leave()
-	err = s.replica.client.ProbeAddress(ctx, a)
+	err := s.replica.client.ProbeAddress(ctx, a)
 	unproved, ok := errors.AsType[*object.AddressError](err)
 	if ok {
 		s.warn(a, unproved, s.replica.now())
 		err = nil
 	}
-	admitted.settle(err)
-	return unproved, err
+	return unproved, r.end(err)
 }
 
 // wait waits for the renewals.

@@ -3,7 +3,7 @@ package origin
 import (
 	"errors"
 	"io"
-	"sync"
+	"sync/atomic"
 
 	"rookery/internal/origin/s3client"
 )
@@ -11,41 +11,37 @@ import (
 // trialBytes is how many bytes of a body must arrive to show that an origin can send bodies, and not only headers.
 const trialBytes = 64 << 10
 
-// watched wraps a response body, and reports to the circuit breaker, once, whether the transfer has succeeded. Closing
+// body wraps a response body, and reports to the circuit breaker, once, whether the transfer has succeeded. Closing
 // the body releases the request's slot in the concurrency limit.
-type watched struct {
+type body struct {
 	io.ReadCloser
-	admission *admission
-	cancel    func() // ends the request
-	came      int64
-	paused    bool // the reader has paused, so S3 may have closed the connection as idle
-	settling  sync.Once
-	closing   sync.Once
+	request             *request
+	came                int64
+	paused              bool // the reader has paused, so S3 may have closed the connection as idle
+	isSettled, isClosed atomic.Bool
 }
 
 // Pause implements object.Slot.
-func (w *watched) Pause() (needed <-chan struct{}, resume func()) {
-	w.paused = true
+func (b *body) Pause() (needed <-chan struct{}, resume func()) {
+	b.paused = true
 	own := make(chan struct{})
-	return own, w.admission.slot.offer(nil, func() { close(own) })
+	return own, b.request.slot.offer(nil, func() { close(own) })
 }
 
-func (w *watched) Read(p []byte) (int, error) {
-	a := w.admission
-	n, err := w.ReadCloser.Read(p)
-	before := w.came
-	w.came += int64(n)
-	if err == nil {
-		passesTrial := before < trialBytes && w.came >= trialBytes
-		if passesTrial && a.breaker.proven(a.pass) {
-			w.settling.Do(nothing)
-		}
-	} else if w.isFailure(err) {
-		w.settle(err)
-	} else {
-		w.settle(nil)
+func (b *body) Read(p []byte) (int, error) {
+	r := b.request
+	n, err := b.ReadCloser.Read(p)
+	passesTrial := b.came < trialBytes && b.came+int64(n) >= trialBytes
+	b.came += int64(n)
+	switch {
+	case err != nil && b.isFailure(err):
+		b.settle(err)
+	case err != nil:
+		b.settle(nil)
+	case passesTrial && r.breaker.proven(r.pass):
+		b.isSettled.Store(true)
 	}
-	return n, a.explain(err)
+	return n, r.explain(err)
 }
 
 // isFailure reports whether the error that ended the body counts as a failure of the origin.
@@ -53,22 +49,25 @@ func (w *watched) Read(p []byte) (int, error) {
 // A connection that breaks after it has delivered trialBytes counts only if another replica could send the rest. The
 // reason is that a load balancer breaks all its connections when it restarts, and counting them all would open the
 // breaker. If the origin really is down, the GETs that resume the broken bodies will fail and be counted.
-func (w *watched) isFailure(err error) bool {
-	if w.paused || errors.Is(err, io.EOF) {
+func (b *body) isFailure(err error) bool {
+	if b.paused || errors.Is(err, io.EOF) {
 		return false
 	}
-	return w.came < trialBytes || errors.Is(err, s3client.ErrSilent) || w.admission.Failover != nil
+	return b.came < trialBytes || errors.Is(err, s3client.ErrSilent) || b.request.Failover != nil
 }
 
-func (w *watched) settle(err error) { w.settling.Do(func() { w.admission.settle(err) }) }
+func (b *body) settle(err error) {
+	if !b.isSettled.Swap(true) {
+		b.request.settle(err)
+	}
+}
 
-func (w *watched) Close() error {
-	err := w.ReadCloser.Close()
-	w.settle(nil)
-	w.closing.Do(func() {
-		w.cancel()
-		w.admission.leave()
-	})
+func (b *body) Close() error {
+	err := b.ReadCloser.Close()
+	b.settle(nil)
+	if !b.isClosed.Swap(true) {
+		b.request.leave()
+	}
 	return err
 }
 

@@ -67,6 +67,7 @@ type breaker struct {
 	// failed holds the keys and prefixes that have failed since the last success. Once the breaker has opened, the set
 	// is not cleared until the breaker closes, or until it has maxFailedKeys.
 	failed   map[string]struct{}
+	hasHung  bool // one of these failures was a timeout, and no probe has succeeded since
 	run      int  // successes in a row while half open
 	trials   int  // trial requests under way while half open
 	retrying bool // a trial request is under way for a key that has already failed
@@ -140,14 +141,15 @@ func (b *breaker) admitAnyway(name string) pass {
 func (b *breaker) tryPass(name string) (p pass, wait time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if b.state == closed {
+		return pass{term: b.term, name: name}, 0
+	}
 	now := b.now()
 	if b.state == open && !now.Before(b.until) {
 		b.become(halfOpen)
 	}
 	p, wait = pass{term: b.term, name: name}, time.Second
 	switch {
-	case b.state == closed:
-		return p, 0
 	case b.state == open:
 		wait = b.until.Sub(now)
 	case b.hasFailed(name) && !b.staysHalfOpen:
@@ -191,6 +193,7 @@ func (b *breaker) settle(ctx context.Context, p pass, err error, hasFailover boo
 		return
 	case b.state == closed && signal == good:
 		clear(b.failed)
+		b.hasHung = false
 	case b.state == closed && signal >= bad:
 		b.fail(culprit(p.name, err), signal)
 	case b.state == halfOpen && p.again:
@@ -216,6 +219,13 @@ func (b *breaker) wouldOpen(name string) bool {
 	defer b.mu.Unlock()
 	_, isCounted := b.failed[name]
 	return b.state == closed && !isCounted && len(b.failed)+1 >= b.policy.FailureThreshold
+}
+
+// isHealthyFor reports whether the breaker is closed, and no request for this key or prefix has just hung.
+func (b *breaker) isHealthyFor(name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.state == closed && !(b.hasHung && b.hasFailed(name))
 }
 
 func (b *breaker) current() state {

@@ -12,8 +12,8 @@ import (
 
 // fail counts a failure while the breaker is closed. The caller holds mu.
 func (b *breaker) fail(name string, v healthSignal) {
-	b.failed[name] = struct{}{}
-	if v == hung || len(b.failed) >= b.policy.FailureThreshold {
+	b.failed[name], b.hasHung = struct{}{}, b.hasHung || v == hung
+	if v == hung && len(b.failed) > 1 || len(b.failed) >= b.policy.FailureThreshold {
 		b.become(open)
 	}
 	b.requestProbe()
@@ -88,7 +88,7 @@ func (b *breaker) proven(p pass) bool {
 func (b *breaker) probed(v healthSignal, another bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.staysHalfOpen = v == good && !another && b.state != closed
+	b.staysHalfOpen, b.hasHung = v == good && !another && b.state != closed, b.hasHung && v != good
 	if b.state == closed {
 		if v >= bad {
 			b.probes++

@@ -80,7 +80,8 @@ func TestLimitsShareTheBudget(t *testing.T) {
 	budget, got := newBudget(30), 0
 	for range 4 {
 		l := newSharedLimit(10, 25, budget, time.Now, newLimitCounters(testLabels()))
-		for _, ok := l.try(); ok; _, ok = l.try() {
+		for l.hasFreeSlot() {
+			l.take(object.KindFirst)
 			got++
 		}
 	}

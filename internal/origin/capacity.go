@@ -6,7 +6,7 @@ func (o *Origin) HasRoom() bool {
 	if o.cdn != nil && !o.cdn.hasRoom() {
 		return false
 	}
-	p := o.byPriority()
+	p := o.byPriority("")
 	if p.healthy == 0 || !o.replicas[p.order[0]].hasRoom() {
 		return false
 	}
@@ -20,7 +20,7 @@ func (o *Origin) HasSpare() bool {
 	if m := o.cdn; m != nil {
 		return m.isHealthy() && m.slots.hasSpare() && m.rateLimit.hasSpare()
 	}
-	p := o.byPriority()
+	p := o.byPriority("")
 	o.router.order(p.order[:p.healthy], false)
 	m := o.replicas[p.order[0]]
 	return p.healthy > 0 && m.slots.hasSpare() && m.rateLimit.hasSpare()

@@ -2,6 +2,7 @@ package origin
 
 import (
 	"context"
+	"time"
 
 	"rookery/internal/origin/s3client"
 )
@@ -43,4 +44,18 @@ func (o *Origin) Faults() (all []s3client.Fault) {
 		}
 	}
 	return all
+}
+
+// LastContact returns the latest times of s3client.Client.LastContact among the replicas. Each is zero for none.
+func (o *Origin) LastContact() (responded, failed time.Time) {
+	for _, m := range o.replicas {
+		r, f := m.client.LastContact()
+		if r.After(responded) {
+			responded = r
+		}
+		if f.After(failed) {
+			failed = f
+		}
+	}
+	return responded, failed
 }

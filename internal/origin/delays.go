@@ -3,7 +3,6 @@ package origin
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"rookery/internal/origin/s3client"
@@ -21,36 +20,9 @@ const (
 	delayedFor = 30 * time.Second
 )
 
-// delays detects that most responses of a replica take longer than LongDelay. Safe for concurrent use.
-type delays struct {
-	mu     sync.Mutex
-	score  int
-	lateAt time.Time
-}
-
-// count updates the score with a request's duration. It ignores failed requests.
-func (d *delays) count(start, end time.Time, signal healthSignal) {
-	if signal != good {
-		return
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if end.Sub(start) < LongDelay {
-		d.score = max(d.score-1, 0)
-		return
-	}
-	d.score, d.lateAt = min(d.score+1, maxDelayScore), end
-}
-
-func (d *delays) areLong(now time.Time) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.score >= delayedScore && now.Sub(d.lateAt) < delayedFor
-}
-
 // IsDelayed reports whether most recent responses of a replica have taken longer than LongDelay.
 func (o *Origin) IsDelayed() bool {
-	return slices.ContainsFunc(o.replicas, func(m *replica) bool { return m.delays.areLong(m.now()) })
+	return slices.ContainsFunc(o.replicas, func(m *replica) bool { return m.speed.isDelayed(m.now()) })
 }
 
 // TimeProbe returns how long S3 takes to respond to a probe. All nodes send the same probe, so their times are

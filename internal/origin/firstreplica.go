@@ -43,10 +43,10 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 	if err != nil {
 		return nil, err
 	}
-	r := request{class: congestion.Write, name: w.Key.Name}
-	written, err := send(ctx, m, r, func(ctx context.Context, call s3client.Call) (*object.Written, error) {
-		return m.client.Write(ctx, w, call)
-	})
+	r := &request{replica: m, ctx: ctx, name: w.Key.Name, class: congestion.Write}
+	r.begin()
+	written, err := m.client.Write(ctx, w, r.Call)
+	r.recordResult(err)
 	if err != nil || written.Body == nil {
 		s.leave()
 		return written, err
@@ -58,30 +58,18 @@ func (m *replica) write(ctx context.Context, w *object.Write) (*object.Written, 
 // Permit calls s3client.Client.Permit on the first replica. Like a read, the request must pass the replica's limits and
 // circuit breaker.
 func (o *Origin) Permit(ctx context.Context, w *object.Write) (*object.Permission, error) {
-	m := o.replicas[0]
-	a, err := m.admitAlone(ctx, w.Key.Name, object.Attempt{})
-	if err != nil {
+	r := &request{replica: o.replicas[0], ctx: ctx, name: w.Key.Name, class: congestion.Head}
+	if err := r.admit(); err != nil {
 		return nil, err
 	}
-	r := request{class: congestion.Head, name: w.Key.Name}
-	permission, err := send(ctx, m, r, func(ctx context.Context, call s3client.Call) (*object.Permission, error) {
-		return m.client.Permit(ctx, w, call)
-	})
+	r.begin()
+	permission, err := r.client.Permit(r.ctx, w, r.Call)
+	r.recordResult(err)
 	if err != nil || permission.Object == nil {
-		return permission, a.end(err)
+		return permission, r.end(err)
 	}
-	a.openBody(permission.Object.Length)
-	permission.Object.Body = &watched{ReadCloser: permission.Object.Body, admission: a, cancel: nothing}
+	permission.Object.Body = r.openBody(permission.Object)
 	return permission, nil
-}
-
-// admitAlone admits a read that cannot fail over to another replica. The caller must call settle and leave on the
-// admission.
-func (m *replica) admitAlone(ctx context.Context, name string, a object.Attempt) (*admission, error) {
-	if err := m.rateLimit.wait(ctx, a); err != nil {
-		return nil, err
-	}
-	return m.admit(ctx, name, s3client.Call{Attempt: a})
 }
 
 // CORS calls s3client.Client.CORS on the first replica.
@@ -99,12 +87,17 @@ func (o *Origin) Has(ctx context.Context, bucket string) error {
 	return o.replicas[0].client.Has(ctx, bucket)
 }
 
+// Exists calls s3client.Client.Exists on the first replica.
+func (o *Origin) Exists(ctx context.Context, bucket string) (bool, error) {
+	return o.replicas[0].client.Exists(ctx, bucket)
+}
+
 // Buckets calls s3client.Client.Buckets on the first replica.
 func (o *Origin) Buckets(ctx context.Context) ([]string, error) {
 	return o.replicas[0].client.Buckets(ctx)
 }
 
 // Listen calls s3client.Client.Listen on the first replica. The stream takes no slot, because it never ends.
-func (o *Origin) Listen(ctx context.Context) (io.ReadCloser, error) {
-	return o.replicas[0].client.Listen(ctx)
+func (o *Origin) Listen(ctx context.Context, onlyBuckets bool) (stream io.ReadCloser, buffer int, err error) {
+	return o.replicas[0].client.Listen(ctx, onlyBuckets)
 }

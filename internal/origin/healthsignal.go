@@ -18,14 +18,14 @@ const (
 	silent healthSignal = iota // the outcome says nothing about the origin's health
 	good
 	bad
-	hung // a timeout while another replica is healthy; such a timeout opens the breaker at once
+	hung // a timeout while another replica is healthy; after another failure, it opens the breaker at once
 )
 
 // signalOf returns what the outcome of a request says about the origin's health. It never returns hung.
 func signalOf(ctx context.Context, err error) healthSignal {
 	refused, isRefused := errors.AsType[*object.OriginError](err)
 	switch {
-	case err == nil:
+	case err == nil, isNotFound(err):
 		return good
 	case ctx.Err() != nil, errors.Is(err, s3client.ErrCredentials), errors.Is(err, s3client.ErrNoAddress):
 		return silent
@@ -43,6 +43,12 @@ func signalOf(ctx context.Context, err error) healthSignal {
 	// The remaining errors report another version, a 304 or an inconsistent response. In each case the origin has
 	// responded, so it works.
 	return good
+}
+
+// isNotFound reports whether err is a 404. These are frequent, so it lets callers skip their checks for failures.
+func isNotFound(err error) bool {
+	s3Err, ok := err.(*object.OriginError) //nolint:errorlint // a wrapper may change the meaning
+	return ok && s3Err.Status == http.StatusNotFound && !s3Err.Unsent
 }
 
 // signalForBreaker is like signalOf, but returns hung for a timeout while another replica is healthy.

@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -10,6 +11,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/VictoriaMetrics/metrics"
+
+	"rookery/internal/lib/lazyctx"
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
@@ -20,8 +24,61 @@ import (
 
 type Hedge = retry.HedgePolicy
 
-// hedgeMinSamples is how many response times a retry.Credit needs before it hedges.
+// hedgeMinSamples is how many response times s3.hedge needs before it hedges.
 const hedgeMinSamples = 20
+
+// hedgedOrigin sends requests to an origin with s3.hedge, as a node does.
+type hedgedOrigin struct {
+	*Origin
+	*retry.Credit
+	t       *testing.T
+	retries *retry.Retries
+}
+
+func withRetries(t *testing.T, o *Origin) *hedgedOrigin {
+	timing := retry.Timing{
+		RetryPeriod: 10 * time.Second, WatchEvery: 250 * time.Millisecond, AskedLag: time.Second, UnaskedLag: 3 * time.Second,
+		AssumedTime: 125 * time.Millisecond, LeastTime: 20 * time.Millisecond,
+	}
+	retries := retry.New(t.Context(), retry.Policy{MaxAttempts: 1}, timing, "route", time.Now, metrics.NewSet())
+	return &hedgedOrigin{Origin: o, Credit: o.replicas[0].hedge, t: t, retries: retries}
+}
+
+// hedged returns a hedgedOrigin with a fake S3.
+func hedged(t *testing.T, s source, p Protection) *hedgedOrigin {
+	replicas := []*replica{protected(s, p)}
+	return withRetries(t, &Origin{replicas: replicas, router: newRouter(ByPriority, replicas, time.Now)})
+}
+
+func (o *hedgedOrigin) send(call retry.Call, w *retry.Watch) (*retry.Request, error) {
+	call.Origin = o.Origin
+	return o.retries.Send(o.t.Context(), call, w)
+}
+
+// heads sends HEADs one after the other. Every other one has a Watch.
+func (o *hedgedOrigin) heads(n int, key object.Key) {
+	o.t.Helper()
+	for i := range n {
+		q, err := o.send(retry.Call{IsHead: true, Fetch: object.Fetch{Key: key}}, []*retry.Watch{nil, {}}[i%2])
+		testkit.Must(o.t, err)
+		q.Close()
+	}
+}
+
+func (o *hedgedOrigin) expectOutcomes(won, lost, withheld uint64) {
+	o.t.Helper()
+	got, want := [...]uint64{o.Won.Get(), o.Lost.Get(), o.Withheld.Get()}, [...]uint64{won, lost, withheld}
+	if got != want {
+		o.t.Errorf("got %v hedges that were won, lost and withheld, want %v", got, want)
+	}
+}
+
+func (o *hedgedOrigin) expectFreeSlots() {
+	o.t.Helper()
+	if _, used, _ := o.replicas[0].slots.load(); used != 0 {
+		o.t.Errorf("%d slots are still held, want none", used)
+	}
+}
 
 // The first twenty requests take 10 ms and 5 ms, so a request is late after 10 ms. The next would
 // take a second; it is sent twice and answered after 15 ms.
@@ -36,80 +93,78 @@ func TestALateRequestIsHedged(t *testing.T) {
 			}
 			return 5 * time.Millisecond
 		}}
-		m := protected(s, Protection{Hedge: Hedge{Quantile: 0.8, MaxExtra: 0.2}})
-		h := m.hedge
-		for range hedgeMinSamples + 4 {
-			if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
-				t.Fatal(err)
-			}
-		}
+		o := hedged(t, s, Protection{MaxRequests: 8, Hedge: Hedge{Quantile: 0.8, MaxExtra: 0.2}})
+		o.heads(hedgeMinSamples+4, object.Key{})
 		start := time.Now()
-		got, err := m.Get(t.Context(), object.Fetch{}, s3client.Call{})
+		got, err := o.send(retry.Call{}, nil)
 		if took := time.Since(start); err != nil || took != 15*time.Millisecond {
 			t.Fatalf("%v after %v", err, took)
 		}
-		if text, err := io.ReadAll(got.Body); err != nil || string(text) != "body" {
+		if text, err := io.ReadAll(got.Fetched.Body); err != nil || string(text) != "body" {
 			t.Errorf("%q, %v", text, err)
 		}
-		got.Body.Close()
-		h.Close()
-		if took := time.Since(start); took != 15*time.Millisecond {
-			t.Errorf("the loser went on for %v", took)
+		got.Close()
+		if s.requests != hedgeMinSamples+6 {
+			t.Errorf("got %d requests, want %d", s.requests, hedgeMinSamples+6)
 		}
-		if s.requests != hedgeMinSamples+6 || h.Won.Get() != 1 || h.Lost.Get() != 0 {
-			t.Errorf("%d requests, %d hedges won, %d lost", s.requests, h.Won.Get(), h.Lost.Get())
-		}
+		o.expectOutcomes(1, 0, 0)
+		o.expectFreeSlots()
 	})
 }
 
+// pausingBody is a body whose hedges go to the same origin.
+type pausingBody struct {
+	origin  *Origin
+	isValid bool // the response to a hedge can replace the body
+}
+
+func (b *pausingBody) BeginHedge() (retry.Call, bool) { return retry.Call{Origin: b.origin}, true }
+
+func (b *pausingBody) EndHedge(object.Fetch, *object.Fetched, error) bool { return b.isValid }
+
 func TestBodiesShareTheCreditAndTheCountersOfHeaders(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &fakeSource{takes: func(int) time.Duration { return 10 * time.Millisecond }}
-		m := protected(s, Protection{Hedge: Hedge{Quantile: 0.9, MaxExtra: 0.1}})
-		h := m.hedge
-		for range hedgeMinSamples {
-			if h.ForBody() != nil {
-				t.Fatal("a body has a hedger before the usual time is known")
-			}
-			_, err := m.Head(t.Context(), object.Key{}, s3client.Call{})
+		const header = 30 * time.Millisecond
+		s := &fakeSource{takes: func(int) time.Duration { return header }}
+		o := hedged(t, s, Protection{Hedge: Hedge{Quantile: 0.9, MaxExtra: 0.1}})
+		pauseBody := func(lasts time.Duration, isValid bool) {
+			w := new(retry.Watch)
+			q, err := o.send(retry.Call{}, w)
 			testkit.Must(t, err)
-		}
-		s.takes = func(int) time.Duration { return time.Millisecond }
-		got, err := m.Get(t.Context(), object.Fetch{}, s3client.Call{})
-		testkit.Must(t, err)
-		got.Body.Close()
-		if delay := got.Hedger.Delay(); delay != 10*time.Millisecond {
-			t.Errorf("a body may pause for %v, want the 10 ms of a header", delay)
-		}
-		for i, want := range []bool{true, true, false} { // 21 requests have earned two
-			body := h.ForBody()
-			if body.Reserve() != want {
-				t.Errorf("hedge %d is allowed: %t, want %t", i, !want, want)
+			defer q.Close()
+			w.BeginBody(t.Context(), q, &pausingBody{o.Origin, isValid}, 4)
+			w.Reading()
+			time.Sleep(lasts)
+			if winner := w.EndBody(false); winner != nil {
+				winner.Close()
 			}
-			body.End(i == 0)
 		}
-		if won, lost, withheld := h.Won.Get(), h.Lost.Get(), h.Withheld.Get(); won != 1 || lost != 1 || withheld != 1 {
-			t.Errorf("%d won, %d lost, %d withheld, want one each", won, lost, withheld)
+		pauseBody(time.Second, true) // the usual time is not known yet
+		o.heads(hedgeMinSamples-1, object.Key{})
+		s.takes = func(int) time.Duration { return time.Millisecond }
+		pauseBody(header-1, true)
+		o.expectOutcomes(0, 0, 0)
+		for i := range 3 { // the requests have earned two hedges
+			pauseBody(header+2*time.Millisecond, i == 0)
 		}
+		o.expectOutcomes(1, 1, 1)
 	})
 }
+
+// everLater makes the request with the number n take longer than all before it. The nanoseconds keep a response from
+// arriving at the same instant as the check for a hedge, because the scheduler would then decide the order.
+func everLater(n int) time.Duration { return time.Duration(n)*time.Millisecond + time.Duration(n*n) }
 
 // Second requests never exceed their share of all, however late the first ones are.
 func TestHedgesHaveACap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &fakeSource{takes: func(n int) time.Duration { return time.Duration(n) * time.Millisecond }} // each later than all before
-		m := protected(s, Protection{Hedge: Hedge{Quantile: 0.5}})
-		h := m.hedge
-		for range 1000 {
-			if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		h.Close()
+		s := &fakeSource{takes: everLater}
+		o := hedged(t, s, Protection{Hedge: Hedge{Quantile: 0.5}})
+		o.heads(1000, object.Key{})
 		if extra := s.requests - 1000; extra < 40 || extra > 50 {
 			t.Errorf("%d second requests of 1000, want at most 50", extra)
 		}
-		if h.Withheld.Get() == 0 {
+		if o.Withheld.Get() == 0 {
 			t.Error("none was withheld")
 		}
 	})
@@ -117,57 +172,58 @@ func TestHedgesHaveACap(t *testing.T) {
 
 func TestAHedgeNeedsASlot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &fakeSource{takes: func(n int) time.Duration { return time.Duration(n) * time.Millisecond }}
-		m := protected(s, Protection{MaxRequests: 1, Hedge: Hedge{Quantile: 0.5, MaxExtra: 1}})
-		h, slots := m.hedge, m.slots
-		for range 100 {
-			if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if s.requests != 100 {
+		s := &fakeSource{takes: everLater}
+		o := hedged(t, s, Protection{MaxRequests: 1, Hedge: Hedge{Quantile: 0.5, MaxExtra: 1}})
+		if o.heads(100, object.Key{}); s.requests != 100 {
 			t.Errorf("%d requests with one slot", s.requests)
 		}
+		slots := o.replicas[0].slots
+		slots.mu.Lock()
 		slots.max = 2
-		for range 10 {
-			if _, err := m.Head(t.Context(), object.Key{}, s3client.Call{}); err != nil {
-				t.Fatal(err)
-			}
+		slots.mu.Unlock()
+		if o.heads(10, object.Key{}); s.requests != 120 {
+			t.Errorf("%d requests with two slots", s.requests)
 		}
-		h.Close()
-		if _, used, _ := slots.load(); s.requests != 120 || used != 0 {
-			t.Errorf("%d requests with two slots, %d still held", s.requests, used)
-		}
+		o.expectFreeSlots()
 	})
 }
 
-// warmUp makes a millisecond the usual time of a response.
-func warmUp(t *testing.T, c *retry.Credit) {
-	for range hedgeMinSamples {
-		retry.Race(t.Context(), c, func(ctx context.Context) (int, error) { return 0, pause.For(ctx, time.Millisecond) }, nil).Cancel()
+// scriptedHeads is an S3 whose HEADs take a millisecond until it has a script. The script gets the request's number.
+type scriptedHeads struct {
+	fakeSource
+	sent   atomic.Int32
+	script func(n int32) (time.Duration, error)
+}
+
+func (s *scriptedHeads) Head(ctx context.Context, _ object.Key, _ s3client.Call) (*object.Info, error) {
+	takes, err := time.Millisecond, error(nil)
+	if s.script != nil {
+		takes, err = s.script(s.sent.Add(1))
 	}
+	return &object.Info{}, cmp.Or(pause.For(ctx, takes), err)
 }
 
 // If one request fails and the other gets an answer, the answer counts, even if it is a refusal.
 func TestAFailureLosesToAnAnswer(t *testing.T) {
-	absent := &object.OriginError{Status: 404}
-	for _, failed := range []bool{false, true} { // whether the second request fails
-		synctest.Test(t, func(t *testing.T) {
-			var sent atomic.Int32
-			m := protected(&fakeSource{}, Protection{Hedge: Hedge{Quantile: 0.5, MaxExtra: 1}})
-			warmUp(t, m.hedge)
-			won := retry.Race(t.Context(), m.hedge, func(context.Context) (int, error) {
-				if isSecond := sent.Add(1) > 1; isSecond == failed {
-					time.Sleep(time.Second)
-					return 0, &object.OriginError{Status: 500}
-				}
-				time.Sleep(2 * time.Second)
-				return 0, absent
-			}, func(int) {})
-			if !errors.Is(won.Err, absent) {
-				t.Errorf("the second failed: %t; won has %v", failed, won.Err)
+	for _, status := range []int{429, 500, 503} {
+		for _, answer := range []error{nil, &object.OriginError{Status: 404}} {
+			for _, failing := range []int32{1, 2} {
+				synctest.Test(t, func(t *testing.T) {
+					s := new(scriptedHeads)
+					o := hedged(t, s, Protection{Hedge: Hedge{Quantile: 0.5, MaxExtra: 1}})
+					o.heads(hedgeMinSamples, object.Key{})
+					s.script = func(n int32) (time.Duration, error) {
+						if n == failing {
+							return time.Second, &object.OriginError{Status: status}
+						}
+						return 2 * time.Second, answer
+					}
+					if _, err := o.send(retry.Call{IsHead: true}, nil); !errors.Is(err, answer) || s.sent.Load() != 2 {
+						t.Errorf("request %d got a %d: got %v after %d requests, want %v", failing, status, err, s.sent.Load(), answer)
+					}
+				})
 			}
-		})
+		}
 	}
 }
 
@@ -175,49 +231,56 @@ func TestAFailureLosesToAnAnswer(t *testing.T) {
 // is cancelled at S3.
 func TestTheLoserOfARaceIsCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := openProtected(t, 1, Protection{MaxRequests: 8, Hedge: Hedge{Quantile: 0.9, MaxExtra: 1}}, nil)
-		for range hedgeMinSamples {
-			o.mustRead()
-		}
-		gate := o.s3[0].Hold("b", "k", s3test.BeforeHeaders)
+		c := openProtected(t, 1, Protection{MaxRequests: 8, Hedge: Hedge{Quantile: 0.9, MaxExtra: 1}}, nil)
+		o := withRetries(t, c.Origin)
+		o.heads(hedgeMinSamples, c.key)
+		gate := c.s3[0].Hold("b", "k", s3test.BeforeHeaders)
 		done := make(chan error)
 		go func() {
-			_, err := o.read(testkit.Context(t), object.Attempt{})
+			q, err := o.send(retry.Call{Fetch: object.Fetch{Key: c.key}}, new(retry.Watch))
+			if err == nil {
+				_, err = c.object.CheckReader(q.Fetched.Body, 0, c.object.Size)
+				q.Close()
+			}
 			done <- err
 		}()
 		<-gate.Reached()
 		<-gate.Reached() // the second request has arrived
-		o.expectRequests(hedgeMinSamples + 2)
+		c.expectRequests(hedgeMinSamples + 2)
 		gate.Open()
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
-		o.replicas[0].hedge.Close()
-		if _, used, _ := o.replicas[0].slots.load(); used != 0 {
-			t.Errorf("%d slots are still held", used)
-		}
+		o.expectFreeSlots()
 	})
 }
 
-func TestARefusedHedgeLeavesTheFirstRequestRunning(t *testing.T) {
-	for _, status := range []int{429, 500, 503} {
-		synctest.Test(t, func(t *testing.T) {
-			o := openProtected(t, 1, Protection{Hedge: Hedge{Quantile: 0.5, MaxExtra: 1}}, nil)
-			warmUp(t, o.replicas[0].hedge)
-			gate := o.s3[0].Hold("b", "k", s3test.BeforeHeaders)
-			time.AfterFunc(time.Second, gate.Open)
-			var sent atomic.Int32
-			r := retry.Race(t.Context(), o.replicas[0].hedge, func(ctx context.Context) (*object.Info, error) {
-				if sent.Add(1) > 1 {
-					return nil, &object.OriginError{Status: status}
-				}
-				return o.replicas[0].client.Head(ctx, o.key, s3client.Call{})
-			}, func(*object.Info) {})
-			got, cancel, err := r.Value, r.Cancel, r.Err
-			if cancel(); err != nil || got.Size != o.object.Size || sent.Load() != 2 {
-				t.Errorf("after a %d for the hedge: got %v after %d requests, want the first one's response", status, err, sent.Load())
+// instantHeads is an S3 that responds to each HEAD at once, without an allocation.
+type instantHeads struct {
+	fakeSource
+	info *object.Info
+	err  error
+	hook lazyctx.Hook
+}
+
+func (s *instantHeads) Head(ctx context.Context, _ object.Key, _ s3client.Call) (*object.Info, error) {
+	s.hook.Set(ctx, func() {})
+	s.hook.Stop()
+	return s.info, s.err
+}
+
+func TestAllocationsOfAHead(t *testing.T) {
+	for _, s := range []*instantHeads{{info: new(object.Info)}, {err: &object.OriginError{Status: 404}}} {
+		o, w := hedged(t, s, Protection{MaxRequests: 8}), new(retry.Watch)
+		w.Wait.Clients = clients(true)
+		got := testing.AllocsPerRun(100, func() {
+			if q, err := o.send(retry.Call{IsHead: true}, w); err == nil {
+				q.Close()
 			}
 		})
+		if got > 3 {
+			t.Errorf("a HEAD with the error %v makes %v allocations, want at most 3", s.err, got)
+		}
 	}
 }
 
@@ -233,8 +296,7 @@ func TestOnlyRequestsThatWaitForASlotHoldHedgesBack(t *testing.T) {
 				})
 			}
 			synctest.Wait()
-			s, got := m.slots.try()
-			if s.leave(); got != want {
+			if got := m.slots.hasFreeSlot(); got != want {
 				t.Errorf("with %d slots: a hedge gets one: %t, want %t", pool, got, want)
 			}
 		})

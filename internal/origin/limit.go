@@ -73,20 +73,17 @@ func (s slot) leave() {
 	}
 }
 
-// try takes a slot without waiting. It succeeds only if a slot is free, and no request waits for one. Optional requests
-// that wait only for the window do not count.
-func (l *limit) try() (slot, bool) {
+// hasFreeSlot reports whether a slot is free, and no request waits for one. Optional requests that wait only for the
+// window do not count.
+func (l *limit) hasFreeSlot() bool {
 	if l == nil {
-		return slot{}, true
+		return true
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.admit()
 	isPoolAwaited := len(l.waiting) > 0 && !l.fitsPool(l.waiting[0].kind)
-	if isPoolAwaited || !l.fits(object.KindFirst) {
-		return slot{}, false
-	}
-	return l.take(object.KindFirst), true
+	return !isPoolAwaited && l.fits(object.KindFirst)
 }
 
 // hasSpare reports whether a read-ahead request would get a slot now.
@@ -100,13 +97,13 @@ func (l *limit) hasSpare() bool {
 }
 
 // observe passes a response to the window, and reports whether a queue at S3 has cut that.
-func (l *limit) observe(r congestion.Response, isOptional bool) bool {
+func (l *limit) observe(r congestion.Response, isOptional bool, now time.Time) bool {
 	if l == nil {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.window.Observe(r, isOptional, l.now())
+	return l.window.Observe(r, isOptional, now)
 }
 
 // pauseSpares holds parallel parts and read-ahead back, for the time that S3 has asked for, or as the window decides if

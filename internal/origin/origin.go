@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/object"
@@ -43,6 +44,7 @@ type Origin struct {
 	router    *router
 	cdn       *cdn // nil unless Protection.IsForCDN is set
 	addresses *addresses
+	failover  atomic.Pointer[Failover] // nil: everything fails over
 
 	probing    context.Context // the context of the probes; Close cancels it
 	cancel     context.CancelFunc
@@ -76,6 +78,15 @@ func Open(ctx context.Context, protection Protection, by ...Options) (*Origin, e
 	return o, nil
 }
 
+// Failover says for which requests a replica other than the first may say which versions are current.
+type Failover struct {
+	Names func(name string) bool
+	Lists bool
+}
+
+// UseFailover limits the failover of new requests.
+func (o *Origin) UseFailover(f Failover) { o.failover.Store(&f) }
+
 // Counts returns the number of requests sent and of body bytes received since the origin was opened.
 func (o *Origin) Counts() (requests, bytes uint64) {
 	for _, m := range o.replicas {
@@ -101,6 +112,9 @@ func (o *Origin) IsReachable() bool {
 		return responds && r.client.Refused() == "" && !r.cutOff.is()
 	})
 }
+
+// HasReplicas reports whether the bucket has more than one replica.
+func (o *Origin) HasReplicas() bool { return len(o.replicas) > 1 }
 
 // ChoosesReplicas reports whether reads may go to other replicas even while the first replica is healthy.
 func (o *Origin) ChoosesReplicas() bool { return o.router.chooses }
@@ -134,16 +148,13 @@ func (o *Origin) Hide() {
 	}
 }
 
-// Close stops the probes, waits for hedged requests that are still running, and closes idle connections. Open bodies
-// stay readable. Requests that already use this origin may go on using it, without probes and hedging.
+// Close stops the probes, and closes idle connections. Open bodies stay readable. Requests that already use this origin
+// may go on using it, without probes.
 func (o *Origin) Close() {
 	o.cancel()
 	o.probers.Wait()
 	o.addresses.wait()
 	for _, m := range o.protected() {
-		if m.hedge != nil {
-			m.hedge.Close()
-		}
 		m.client.Close()
 	}
 }

@@ -3,9 +3,7 @@ package origin
 import (
 	"context"
 	"errors"
-	"net/http"
 	"slices"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
@@ -21,15 +19,24 @@ type plan struct {
 	pinned bool
 	// explores means that the replica at the front was chosen in order to measure its speed.
 	explores bool
+	// hasNoFailover means that the bucket's other replicas must not answer the request.
+	hasNoFailover bool
 }
 
+// firstOnly is the order of a plan that has only the first replica. It is shared, and must not be changed.
+var firstOnly = []int{0}
+
 // byPriority returns the replicas in the order of their priority. Healthy replicas come first. The unhealthy replicas
-// are tried only after all healthy ones have failed, and only if their own breakers allow it.
-func (o *Origin) byPriority() plan {
+// are tried only after all healthy ones have failed, and only if their own breakers allow it. A replica that has just
+// hung on this name counts as unhealthy.
+func (o *Origin) byPriority(name string) plan {
+	if len(o.replicas) == 1 && o.replicas[0].breaker.isHealthyFor(name) {
+		return plan{order: firstOnly, healthy: 1}
+	}
 	order := make([]int, 0, len(o.replicas))
 	var rest []int
 	for i, m := range o.replicas {
-		if m.breaker.current() == closed {
+		if m.breaker.isHealthyFor(name) {
 			order = append(order, i)
 		} else {
 			rest = append(rest, i)
@@ -49,17 +56,20 @@ func (p plan) withoutFirst() plan {
 }
 
 // forBytes returns the order in which to try the replicas for a read of an object's bytes.
-func (o *Origin) forBytes() plan {
-	p := o.byPriority()
+func (o *Origin) forBytes(name string) plan {
+	p := o.byPriority(name)
 	p.explores = o.router.order(p.order[:p.healthy], true)
 	return p
 }
 
 // forMetadata returns the order in which to try the replicas for a request that is not just for bytes, such as a HEAD
 // or a list. Such a request goes to the first replica as long as that replica is healthy, because the other replicas
-// may lag behind.
-func (o *Origin) forMetadata() plan {
-	p := o.byPriority()
+// may lag behind. For a list, key has no name, and name is the prefix.
+func (o *Origin) forMetadata(key object.Key, name string) plan {
+	if o.needsFirst(key) {
+		return plan{order: firstOnly, hasNoFailover: true}
+	}
+	p := o.byPriority(name)
 	if p.order[0] != 0 {
 		o.router.order(p.order[:p.healthy], false)
 	} else {
@@ -68,13 +78,25 @@ func (o *Origin) forMetadata() plan {
 	return p
 }
 
+// needsFirst reports whether the bucket has other replicas, but only the first may say what S3 has under a key.
+func (o *Origin) needsFirst(key object.Key) bool {
+	allowed := o.failover.Load()
+	switch {
+	case len(o.replicas) == 1, allowed == nil, object.IsVersionID(key.Version):
+		return false
+	case key.Name == "":
+		return !allowed.Lists
+	}
+	return !allowed.Names(key.Name)
+}
+
 // besidesFirst returns the replica that should send a whole object while the first replica confirms the version. It
 // returns nil if the first replica should send the object itself.
 func (o *Origin) besidesFirst(f *object.Fetch) *replica {
 	if !o.router.chooses || !f.IsWhole() || f.IfNoneMatch != "" {
 		return nil
 	}
-	p := o.forBytes()
+	p := o.forBytes(f.Key.Name)
 	from, isDown := p.order[0], o.replicas[0].breaker.current() != closed
 	if from == 0 || isDown {
 		return nil
@@ -97,39 +119,4 @@ func isAnswer(ctx context.Context, err error) bool {
 // refused the request, because failover would not reduce the load, and the other replica may lag behind.
 func worthFailover(ctx context.Context, err error) bool {
 	return signalOf(ctx, err) >= bad || errors.Is(err, errOpen) || errors.Is(err, s3client.ErrCredentials)
-}
-
-// capRetryAfter shortens the Retry-After in the error of an open breaker to the time that two probes take. Clients need
-// not wait for the breaker's whole timeout, because probes can close the breaker sooner.
-func (o *Origin) capRetryAfter(err error) error {
-	if refused, ok := errors.AsType[*object.OriginError](err); ok && errors.Is(err, errOpen) {
-		refused.RetryAfter = min(refused.RetryAfter, int(2*probeEvery/time.Second))
-	}
-	return err
-}
-
-// behind adjusts an error that a replica has returned. The parameter by is that replica's index. Any replica but the
-// first may lag behind, so behind sets the Replica flag in such a replica's error or 304. It also turns such a
-// replica's 404 into a 503 if the request names a version (pinned is true), because the replica may not have received
-// that version yet.
-func (o *Origin) behind(by int, err error, pinned bool) error {
-	refused, isRefused := errors.AsType[*object.OriginError](err)
-	same, isSame := errors.AsType[*object.NotModified](err)
-	switch {
-	case by == 0:
-		return err
-	case isSame:
-		same.Replica = true
-		return err
-	case !isRefused:
-		return err
-	}
-	if pinned && refused.Status == http.StatusNotFound {
-		return &object.OriginError{
-			Status: http.StatusServiceUnavailable, Code: "ServiceUnavailable",
-			Message: "The replica that answers does not have the version.",
-		}
-	}
-	refused.Replica = true
-	return err
 }

@@ -66,7 +66,10 @@ func (o *Origin) probeOnce(ctx context.Context, m *replica) bool {
 	if m.breaker.current() != closed {
 		m.speed.forget() // discard the measurements from the outage
 	}
-	m.timeHeader(ctx, start, err)
+	if now := m.now(); signalOf(ctx, err) == good {
+		m.recordHeaderLatency(now.Sub(start), now)
+	}
+	m.failsProbes.Store(signal >= bad)
 	m.breaker.probed(signal, another)
 	return !m.isHealthy() || signal != good
 }

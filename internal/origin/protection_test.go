@@ -339,14 +339,16 @@ func TestUploadsDoNotDelayReads(t *testing.T) {
 	})
 }
 
-// hang lets a request time out while another replica is healthy.
+// hang lets the requests for two keys time out while another replica is healthy.
 func hang(t *testing.T, b *breaker) {
 	t.Helper()
-	p, err := b.admit("k")
-	if err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"k", "other"} {
+		p, err := b.admit(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b.settle(t.Context(), p, &object.OriginError{Status: http.StatusGatewayTimeout}, true)
 	}
-	b.settle(t.Context(), p, &object.OriginError{Status: http.StatusGatewayTimeout}, true)
 }
 
 // Refused credentials do not open the breaker, since S3 is healthy. A replica with other

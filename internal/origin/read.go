@@ -2,7 +2,6 @@ package origin
 
 import (
 	"context"
-	"errors"
 
 	"rookery/internal/object"
 	"rookery/internal/origin/s3client"
@@ -11,27 +10,26 @@ import (
 // Head calls s3client.Client.Head on the first replica. If that replica is down, Head uses another replica, and sets
 // Info.Replica in the result.
 func (o *Origin) Head(ctx context.Context, key object.Key, a object.Attempt) (*object.Info, error) {
-	info, by, err := try(ctx, o, o.forMetadata(), a, func(m *replica, call s3client.Call) (*object.Info, error) {
-		return m.Head(ctx, key, call)
-	})
-	if err != nil {
-		return nil, o.behind(by, err, false)
+	tries := newFailover(ctx, o, o.forMetadata(key, key.Name), a)
+	for tries.next() {
+		if info, err := tries.replica.Head(ctx, key, tries.call); tries.record(err) {
+			info.Replica = tries.mayLag()
+			return info, nil
+		}
 	}
-	info.Replica = by > 0
-	return info, nil
+	return nil, tries.failure()
 }
 
 // Query calls s3client.Client.Query. It chooses the replica as Head does.
 func (o *Origin) Query(ctx context.Context, q object.Query, a object.Attempt) (*object.Document, error) {
-	p := o.forMetadata()
-	document, by, err := try(ctx, o, p, a, func(m *replica, call s3client.Call) (*object.Document, error) {
-		return m.Query(ctx, q, call)
-	})
-	if err != nil {
-		return nil, o.behind(by, err, false)
+	tries := newFailover(ctx, o, o.forMetadata(q.Key, nameOf(&q)), a)
+	for tries.next() {
+		if document, err := tries.replica.Query(ctx, q, tries.call); tries.record(err) {
+			document.Replica = tries.mayLag()
+			return document, nil
+		}
 	}
-	document.Replica = by > 0
-	return document, nil
+	return nil, tries.failure()
 }
 
 // Get calls s3client.Client.Get on one of the replicas. If f.IfMatch names a version, Get uses the replica that the
@@ -44,7 +42,7 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*ob
 	}
 	var p plan
 	if f.IfMatch != "" {
-		p = o.forBytes()
+		p = o.forBytes(f.Key.Name)
 		p.pinned = true
 	} else {
 		if from := o.besidesFirst(&f); from != nil && !a.Wait.IsOver() {
@@ -52,93 +50,19 @@ func (o *Origin) Get(ctx context.Context, f object.Fetch, a object.Attempt) (*ob
 				return fetched, err
 			}
 		}
-		p = o.forMetadata()
+		p = o.forMetadata(f.Key, f.Key.Name)
 	}
-	fetched, by, err := try(ctx, o, p, a, func(m *replica, call s3client.Call) (*object.Fetched, error) {
-		return m.Get(ctx, f, call)
-	})
-	if err != nil {
-		return nil, o.behind(by, err, p.pinned)
-	}
-	if fetched.Info != nil {
-		fetched.Info.Replica = by > 0
-	}
-	o.router.count(fetched.Length)
-	return fetched, nil
-}
-
-// try sends a request to each replica of the plan in turn, until a replica gives a definite response. Failover is safe
-// here, because the reader has not received any bytes yet. If the first replica throttles a request for the current
-// version, and the sender has an object.Wait, the other replicas are asked only when that is over. The second result is
-// the index of the replica whose response or error is returned.
-func try[T any](
-	ctx context.Context, o *Origin, p plan, a object.Attempt, one func(*replica, s3client.Call) (T, error),
-) (answer T, by int, err error) {
-	if a.Wait.IsOver() && !p.pinned {
-		p = p.withoutFirst()
-	}
-	t := tries{plan: p, by: p.order[0]}
-	for n, i := range p.order {
-		m, call := o.replicas[i], s3client.Call{Attempt: a}
-		if n+1 < p.healthy {
-			call.Failover = m.breaker
-		}
-		got, failed := one(m, call)
-		if failed == nil {
-			t.answered(m)
-			return got, i, nil
-		}
-		if throttled := throttleOf(a, m, failed); throttled != nil {
-			throttled.holdsFailover = i == 0 && !p.pinned && n+1 < p.healthy && worthFailover(ctx, failed)
-			if throttled.holdsFailover {
-				return answer, i, throttled
+	tries := newFailover(ctx, o, p, a)
+	for tries.next() {
+		if fetched, err := tries.replica.Get(ctx, f, tries.call); tries.record(err) {
+			if fetched.Info != nil {
+				fetched.Info.Replica = tries.mayLag()
 			}
-			failed = throttled
-		}
-		if !t.failed(ctx, i, m, failed) {
-			break
-		}
-		if n+1 < len(p.order) {
-			m.count.failovers.Inc()
+			o.router.count(fetched.Length)
+			return fetched, nil
 		}
 	}
-	return answer, t.by, o.capRetryAfter(t.err)
-}
-
-// tries is the state of a request during failover.
-type tries struct {
-	plan
-	by      int // index of the replica that returned err
-	err     error
-	lacking []*replica // the replicas that did not have the requested version
-}
-
-// failed records a replica's error, and reports whether the next replica should be tried.
-func (t *tries) failed(ctx context.Context, i int, m *replica, err error) bool {
-	lacks := t.pinned && i > 0 && isAnswer(ctx, err)
-	if lacks {
-		t.lacking = append(t.lacking, m)
-	}
-	next := len(t.order) > 1 && (lacks || worthFailover(ctx, err))
-	// Choose the error that the caller will get. Prefer the first replica's error. The error of an open breaker says
-	// the least, so any later error replaces it.
-	isOfFirstReplica := i == 0 && !errors.Is(err, errOpen)
-	countsMore := t.err == nil || errors.Is(t.err, errOpen) || isOfFirstReplica
-	if countsMore || !next || lacks {
-		t.by, t.err = i, err
-	}
-	return next
-}
-
-// answered records that the replica m has responded. Replicas that were tried before m and lacked the requested version
-// are recorded as lagging behind.
-func (t *tries) answered(m *replica) {
-	if t.pinned {
-		m.lag.ended()
-	}
-	for _, other := range t.lacking {
-		other.lacked()
-	}
+	return nil, tries.failure()
 }
 
 // getConfirmed reads a whole object from a replica other than the first, and sends a HEAD to the first replica at the
@@ -153,6 +77,9 @@ func (o *Origin) getConfirmed(
 	fetched, err = from.Get(reading, f, s3client.Call{Attempt: a, Failover: from.breaker})
 	first := <-head
 	switch throttled := throttleOf(a, o.replicas[0], first.err); {
+	case worthFailover(ctx, first.err) && o.needsFirst(f.Key):
+		discard(fetched, cancel)
+		return nil, false, nil
 	case throttled != nil:
 		discard(fetched, cancel)
 		throttled.holdsFailover = worthFailover(ctx, first.err)

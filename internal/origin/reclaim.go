@@ -25,7 +25,7 @@ type offer struct {
 func (s slot) offer(spare *object.Priority, giveUp func()) (withdraw func()) {
 	l := s.limit
 	if l == nil {
-		return nothing
+		return func() {}
 	}
 	own := &offer{slot: s, spare: spare, giveUp: giveUp}
 	l.mu.Lock()

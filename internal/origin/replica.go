@@ -18,8 +18,8 @@ type source interface {
 	Query(ctx context.Context, q object.Query, call s3client.Call) (*object.Document, error)
 }
 
-// replica is one of the S3 servers that hold a bucket's objects, together with its limits and breaker. It admits a
-// request (see admit), sends it, and may hedge it.
+// replica is one of the S3 servers that hold a bucket's objects, together with its limits and breaker. Each of its
+// requests has its state in a value of the type request.
 type replica struct {
 	name   string
 	client *s3client.Client
@@ -37,7 +37,7 @@ type replica struct {
 	spares    spares
 	breaker   *breaker
 	cutOff    *cutOff
-	delays    delays
+	speed     speed
 	hedge     *retry.Credit // nil if hedging is off
 	rateLimit *rateLimit    // nil if there is no rate limit
 	now       func() time.Time
@@ -47,14 +47,14 @@ type replica struct {
 	isShielded   bool         // a fixed pool limits the requests
 	abandoned    atomic.Int32 // counts the requests that go on without clients; see maxAbandoned
 	isChecking   atomic.Bool  // checkByProbe is running
+	failsProbes  atomic.Bool  // the last probe has failed
 	pardons      atomic.Int32 // failures that checkByProbe has excused since the last successful request
 
 	// The router uses the following fields to choose between replicas.
 
 	near, isTimed  bool
-	weight, credit int       // credit is guarded by router.mu
-	exploredAt     time.Time // when the replica last got a read that measures it; guarded by router.mu
-	speed          speed
+	weight, credit int         // credit is guarded by router.mu
+	exploredAt     time.Time   // when the replica last got a read that measures it; guarded by router.mu
 	unmeasured     atomic.Bool // the replica needs a probe to measure its speed
 	lag            lag
 
@@ -101,7 +101,7 @@ func protect(s3 source, protection Protection, now func() time.Time, label s3cli
 		traffic: congestion.NewTraffic(),
 		breaker: newBreaker(protection.Breaker, now, newBreakerCounters(label)), count: newReplicaCounters(label),
 	}
-	m.anyIsHealthy = m.isHealthy
+	m.anyIsHealthy, m.traffic.OnStall = m.isHealthy, m.stopSpares
 	if protection.MaxRequests > 0 {
 		m.setLimits(&protection, limits)
 	}
@@ -120,11 +120,7 @@ func (m *replica) newCredit(p retry.HedgePolicy, l s3client.Labels) *retry.Credi
 	return &retry.Credit{
 		Policy: p, Won: l.Counter(metric, `,outcome="won"`), Lost: l.Counter(metric, `,outcome="lost"`),
 		Withheld: l.Counter(metric, `,outcome="withheld"`),
-		IsUseful: func(ctx context.Context, err error) bool { return signalOf(ctx, err) == good && !isThrottle(err) },
-		TrySlot: func() (func(), bool) {
-			s, ok := m.slots.try()
-			return s.leave, ok
-		},
+		HasSlot:  m.slots.hasFreeSlot,
 	}
 }
 
@@ -155,17 +151,17 @@ func (m *replica) isThrottledAlone(err error) bool {
 
 // Head calls s3client.Client.Head once the request is admitted.
 func (m *replica) Head(ctx context.Context, key object.Key, call s3client.Call) (*object.Info, error) {
-	a, err := m.admit(ctx, key.Name, call)
-	if err != nil {
+	r := &request{replica: m, Call: call, ctx: ctx, name: key.Name, class: congestion.Head}
+	if err := r.admit(); err != nil {
 		return nil, err
 	}
-	return roundTrip(a, m.hedge, congestion.Head, func(ctx context.Context, call s3client.Call) (*object.Info, error) {
-		return m.s3.Head(ctx, key, call)
-	})
+	r.begin()
+	info, err := m.s3.Head(r.ctx, key, r.Call)
+	r.recordResult(err)
+	return info, r.end(err)
 }
 
-// Query calls s3client.Client.Query once the request is admitted. It never hedges, because the size of
-// a list decides how long it takes.
+// Query calls s3client.Client.Query once the request is admitted.
 func (m *replica) Query(ctx context.Context, q object.Query, call s3client.Call) (*object.Document, error) {
 	if q.IsList() {
 		s, err := m.lists.enter(ctx, call.Attempt)
@@ -174,73 +170,43 @@ func (m *replica) Query(ctx context.Context, q object.Query, call s3client.Call)
 		}
 		defer s.leave()
 	}
-	a, err := m.admit(ctx, nameOf(&q), call)
-	if err != nil {
+	r := &request{replica: m, Call: call, ctx: ctx, name: nameOf(&q), class: congestion.List}
+	if err := r.admit(); err != nil {
 		return nil, err
 	}
-	return roundTrip(a, nil, congestion.List, func(ctx context.Context, call s3client.Call) (*object.Document, error) {
-		return m.s3.Query(ctx, q, call)
-	})
-}
-
-// roundTrip sends an admitted request and releases the request's slot. Use it only if do reads the whole response
-// before it returns.
-func roundTrip[T any](
-	a *admission, c *retry.Credit, class congestion.Class, do sender[T],
-) (T, error) {
-	r := retry.Race(a.ctx, c, attempts(a, class, do), func(T) {})
-	a.keepRunning()
-	r.Cancel()
-	return r.Value, a.end(r.Err)
-}
-
-// attempts wraps do, so that each call waits for the rate limit and goes through send.
-func attempts[T any](
-	a *admission, class congestion.Class, do sender[T],
-) func(context.Context) (T, error) {
-	return func(ctx context.Context) (answer T, err error) {
-		if err := a.rateLimit.wait(ctx, a.Attempt); err != nil {
-			return answer, err
-		}
-		return send(ctx, a.replica, request{a.Call, class, a.name}, do)
-	}
+	r.begin()
+	document, err := m.s3.Query(r.ctx, q, r.Call)
+	r.recordResult(err)
+	return document, r.end(err)
 }
 
 // Get calls s3client.Client.Get once the request is admitted.
 func (m *replica) Get(ctx context.Context, f object.Fetch, call s3client.Call) (*object.Fetched, error) {
-	a, err := m.admit(ctx, f.Key.Name, call)
-	if err != nil {
+	r := &request{replica: m, Call: call, ctx: ctx, name: f.Key.Name, class: congestion.Get}
+	if err := r.admit(); err != nil {
 		return nil, err
 	}
-	get := attempts(a, congestion.Get, func(ctx context.Context, call s3client.Call) (*object.Fetched, error) {
-		return m.s3.Get(ctx, f, call)
-	})
-	r := retry.Race(a.ctx, m.hedge, get, func(late *object.Fetched) { late.Body.Close() })
-	fetched, cancel, err := r.Value, r.Cancel, r.Err
-	a.keepRunning()
-	if err == nil && a.isAbandoned() { // the body could not be read
+	r.begin()
+	fetched, err := m.s3.Get(r.ctx, f, r.Call)
+	r.recordResult(err)
+	if err == nil && r.isAbandoned() { // the body could not be read
 		fetched.Body.Close()
 		err = context.Canceled
 	}
 	if err != nil {
-		cancel()
-		return nil, a.end(err)
+		return nil, r.end(err)
 	}
-	a.openBody(fetched.Length)
-	if m.isTimed {
-		fetched.Body = &timed{ReadCloser: fetched.Body, m: m}
-	}
-	body := &watched{ReadCloser: fetched.Body, admission: a, cancel: cancel}
-	fetched.Body, fetched.Slot, fetched.Hedger = body, body, m.hedge.ForBody()
+	b := r.openBody(fetched)
+	fetched.Body, fetched.Slot = b, b
 	return fetched, nil
 }
 
-// timeHeader records how long a request has waited for S3's response header. The router uses these times to choose
-// between replicas, and IsDelayed uses them to detect that this node's path to S3 may be slow.
-func (m *replica) timeHeader(ctx context.Context, start time.Time, err error) {
-	now, signal := m.now(), signalOf(ctx, err)
-	if m.delays.count(start, now, signal); m.isTimed && signal == good {
-		m.speed.answered(now.Sub(start), now)
+// recordHeaderLatency records how long a request has waited for S3's response header. The router uses these times to
+// choose between replicas, and IsDelayed uses them to detect that this node's path to S3 may be slow.
+func (m *replica) recordHeaderLatency(took time.Duration, now time.Time) {
+	m.speed.countDelay(took, now)
+	if m.isTimed {
+		m.speed.answered(took, now)
 	}
 }
 

@@ -287,7 +287,7 @@ func TestPinnedReadsFindTheirVersion(t *testing.T) {
 	})
 }
 
-// When one read shows that a replica hangs, the others do not wait for it any longer.
+// When two reads show that a replica hangs, the others do not wait for it any longer.
 func TestReadsLeaveAHungReplicaTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := openProtected(t, 2, Protection{}, func(o *Options) { o.Timeout = time.Hour })

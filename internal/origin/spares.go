@@ -11,22 +11,22 @@ import (
 // workers of a small store. Safe for concurrent use.
 type spares struct {
 	mu      sync.Mutex
-	running map[*admission]bool
+	running map[*request]bool
 }
 
-func (s *spares) add(a *admission) {
+func (s *spares) add(r *request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.running == nil {
-		s.running = map[*admission]bool{}
+		s.running = map[*request]bool{}
 	}
-	s.running[a] = true
+	s.running[r] = true
 }
 
-func (s *spares) remove(a *admission) {
+func (s *spares) remove(r *request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.running, a)
+	delete(s.running, r)
 }
 
 func (s *spares) areRunning() bool {
@@ -39,9 +39,9 @@ func (s *spares) areRunning() bool {
 func (s *spares) cancel() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for a := range s.running {
-		if rulesOf(a.Priority.Kind()).onlySpare {
-			a.cancel(object.ErrNoSpare)
+	for r := range s.running {
+		if rulesOf(r.Priority.Kind()).onlySpare {
+			r.cancel(object.ErrNoSpare)
 		}
 	}
 }

@@ -19,14 +19,16 @@ const (
 	leastMeasured = 32 << 10
 )
 
-// speed estimates how long a replica takes to deliver a body. It keeps moving averages of the time until the header and
-// of the time for each byte. Real reads update both averages, and probes update only the time until the header. Safe
+// speed records how fast one replica is. It keeps moving averages of the time until the header and of the time for each
+// byte, and a score of late headers. Real reads update all of these, and probes update only those for the header. Safe
 // for concurrent use.
 type speed struct {
 	mu      sync.Mutex
 	header  average // seconds until the response header arrives
 	perByte average // seconds for each byte of a body
 	readAt  time.Time
+	score   int       // see delayedScore
+	lateAt  time.Time // when a header last took LongDelay or more
 }
 
 // average is a moving average over time. The older the previous sample is, the more weight a new sample gets.
@@ -49,6 +51,24 @@ func (s *speed) answered(took time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.header.add(took.Seconds(), now)
+}
+
+// countDelay updates the score with the time that a response header has taken.
+func (s *speed) countDelay(took time.Duration, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if took < LongDelay {
+		s.score = max(s.score-1, 0)
+		return
+	}
+	s.score, s.lateAt = min(s.score+1, maxDelayScore), now
+}
+
+// isDelayed reports whether most recent headers have taken longer than LongDelay.
+func (s *speed) isDelayed(now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.score >= delayedScore && now.Sub(s.lateAt) < delayedFor
 }
 
 // received records that a reader has got the given number of body bytes, and how long it waited for them.

@@ -31,6 +31,18 @@ func (c *testOrigin) refuseBelow(prefix string) {
 	})
 }
 
+// clients says whether a read still has clients.
+type clients bool
+
+func (c clients) HasClients() bool { return bool(c) }
+
+// beginGet records a GET in the first replica's traffic, without sending it.
+func (c *testOrigin) beginGet() *congestion.Ticket {
+	ticket := new(congestion.Ticket)
+	c.replicas[0].traffic.Begin(ticket, congestion.Get)
+	return ticket
+}
+
 func asThrottle(t *testing.T, err error) retry.Throttle {
 	t.Helper()
 	refused, ok := errors.AsType[retry.Throttle](err)
@@ -99,7 +111,7 @@ func TestTheWaitOfARefusedReadEnds(t *testing.T) {
 			defer gate.Open()
 			others.Go(func() { _ = o.readOther(t.Context(), "held", object.Attempt{}) })
 			<-gate.Reached()
-			wait := &object.Wait{Clients: func() bool { return !c.hasLeft }}
+			wait := &object.Wait{Clients: clients(!c.hasLeft)}
 			_, err := o.read(t.Context(), object.Attempt{Priority: object.NewPriority(c.kind), Wait: wait})
 			others.Go(func() {
 				if c.succeedsNow && pause.For(t.Context(), time.Second/2) == nil {
@@ -133,7 +145,7 @@ func TestReadsOfOneKeyShareTheirWait(t *testing.T) {
 		runInBubble(t, name, func(t *testing.T) {
 			o := openProtected(t, 1, Protection{MaxRequests: 8}, nil)
 			o.refuseBelow("k")
-			defer o.replicas[0].traffic.Begin(congestion.Get).End(congestion.Unknown) // the store is not down
+			defer o.beginGet().End(congestion.Unknown) // the store is not down
 			waited := 0
 			for range 15 {
 				_, err := o.read(t.Context(), object.Attempt{Wait: new(object.Wait)})
@@ -146,7 +158,7 @@ func TestReadsOfOneKeyShareTheirWait(t *testing.T) {
 					waited++
 				}
 				leave()
-				o.replicas[0].traffic.Begin(congestion.Get).End(congestion.Accepted)
+				o.beginGet().End(congestion.Accepted)
 				c.between(o)
 			}
 			if waited != c.want {

@@ -51,6 +51,22 @@ func BenchmarkRoundTrip(b *testing.B) {
 	}
 }
 
+// BenchmarkRevalidatedRead reads 4 KiB from an owner that waits with the request's context.
+func BenchmarkRevalidatedRead(b *testing.B) {
+	o := testObject(4 << 10)
+	client, _ := startPair(b, afterWait(fromMemory(o)))
+	req := &object.ReadRequest{Key: keyOf(o), Lent: new(object.Result)}
+	b.ReportAllocs()
+	defer reportCPU(b)()
+	for b.Loop() {
+		a, err := client.Open(b.Context(), "owner", req)
+		if err != nil {
+			b.Fatal(err)
+		}
+		a.Body.Close()
+	}
+}
+
 // drain reads a body to its end in steps of len(buf).
 func drain(body io.Reader, buf []byte) (int64, error) {
 	for total := int64(0); ; {

@@ -9,14 +9,13 @@ import (
 
 // The flags of an object.CacheControl.
 const (
-	controlNoCache      = 1 << 0
-	controlNoStore      = 1 << 1
-	controlOnlyIfCached = 1 << 2
-	controlMaxAge       = 1 << 3
-	controlMaxStale     = 1 << 4
-	// Nodes of 0.9.0 ignore these two flags, and follow the directives that come with them.
-	controlConfirms    = 1 << 5
-	controlIsConfirmed = 1 << 6
+	controlNoCache       = 1 << 0
+	controlNoStore       = 1 << 1
+	controlOnlyIfCached  = 1 << 2
+	controlMaxAge        = 1 << 3
+	controlMaxStale      = 1 << 4
+	controlIsStrong      = 1 << 5
+	controlIsRevalidated = 1 << 6
 )
 
 // appendCacheControl encodes the cache directives of a client's request, with durations in
@@ -32,8 +31,8 @@ func appendCacheControl(dst []byte, w *object.CacheControl) []byte {
 		{w.OnlyIfCached, controlOnlyIfCached},
 		{w.MaxAge != object.NoLimit, controlMaxAge},
 		{w.MaxStale != object.NoLimit, controlMaxStale},
-		{w.Confirms, controlConfirms},
-		{w.IsConfirmed, controlIsConfirmed},
+		{w.IsStrong, controlIsStrong},
+		{w.IsRevalidated, controlIsRevalidated},
 	} {
 		if f.set {
 			flags |= f.is
@@ -51,14 +50,14 @@ func (f *fields) cacheControl() *object.CacheControl {
 	flags := f.Byte()
 	seconds := func() time.Duration { return time.Duration(f.u32()) * time.Second }
 	w := &object.CacheControl{
-		NoCache:      flags&controlNoCache != 0,
-		NoStore:      flags&controlNoStore != 0,
-		OnlyIfCached: flags&controlOnlyIfCached != 0,
-		MaxAge:       seconds(),
-		MaxStale:     seconds(),
-		MinFresh:     seconds(),
-		Confirms:     flags&controlConfirms != 0,
-		IsConfirmed:  flags&controlIsConfirmed != 0,
+		NoCache:       flags&controlNoCache != 0,
+		NoStore:       flags&controlNoStore != 0,
+		OnlyIfCached:  flags&controlOnlyIfCached != 0,
+		MaxAge:        seconds(),
+		MaxStale:      seconds(),
+		MinFresh:      seconds(),
+		IsStrong:      flags&controlIsStrong != 0,
+		IsRevalidated: flags&controlIsRevalidated != 0,
 	}
 	if flags&controlMaxAge == 0 {
 		w.MaxAge = object.NoLimit

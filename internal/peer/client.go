@@ -166,8 +166,8 @@ func (c *Client) fits(conn *conn) bool {
 
 // Do has a node perform an operation. ctx applies to the whole response. When ctx ends, Do returns its error within
 // twice promptTime, and a Read of the body that needs the connection returns the error at once. The caller closes the
-// Body. If the response is a cache hit with all bytes of a small object, Do may return the request's Lent instead
-// of allocating a result.
+// Body. If the response has all bytes of a small object, or the request is HeadOnly, Do may return the request's Lent
+// instead of allocating a result.
 //
 // Errors of package object, including *object.OriginError and *object.DeriveError, are returned as the node sent them.
 // Do or a Read of the body returns object.ErrUnreachable if the node gave no usable response, so that the remaining
@@ -265,9 +265,7 @@ func (c *Client) exchange(ctx context.Context, conn *conn, req call, mayResend b
 	if h.err != nil {
 		return nil, h.err
 	}
-	result := new(object.Result)
-	h.fill(result, req.ReadRequest)
-	return result, nil
+	return h.newResult(req.ReadRequest, false), nil
 }
 
 // roundTrip sends a request and returns the head, checked against the request.

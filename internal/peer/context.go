@@ -8,10 +8,14 @@ import (
 	"rookery/internal/obs/trace"
 )
 
+// watchAfter is how long the handler may wait before the server watches for a disconnect. Most requests to S3 end
+// sooner.
+const watchAfter = 50 * time.Millisecond
+
 // responseContext is the context that the server passes to the handler for one request. It ends when the client
 // disconnects, when the server closes, or when the response is complete. Detecting a disconnect needs another goroutine
-// that reads from the connection. That goroutine starts only with the first call of Done, so cache hits, which never
-// wait, do not pay for it. Safe for concurrent use.
+// that reads from the connection. That goroutine starts when the handler has waited for watchAfter, or as soon as a
+// streamed body waits. So hits and most small misses do not pay for it. Safe for concurrent use.
 type responseContext struct {
 	session *session
 	client  payer
@@ -28,8 +32,9 @@ type responseContext struct {
 type responseState uint8
 
 const (
-	responseOpen   responseState = iota
-	responseEnding               // the last frames are being sent, so the client may send its next request
+	responsePending   responseState = iota // the handler has not returned a body that may block
+	responseStreaming                      // such a body is being sent
+	responseEnding                         // the last frames are being sent, so the client may send its next request
 	responseClosed
 )
 
@@ -43,15 +48,47 @@ func (c *responseContext) Done() <-chan struct{} {
 	}
 	c.waited, c.cancel = context.WithCancel(c.session.ctx)
 	switch c.state {
-	case responseOpen:
-		c.next = make(chan *request, 1)
-		// Ignore the error. It occurs only on a closed connection, and the read in watch then fails too.
-		_ = c.session.link.SetReadDeadline(time.Time{})
-		go c.watch()
+	case responsePending:
+		// The timer is never stopped, because postponing it is cheaper than starting it. If it fires for an earlier
+		// response, a watch starts too soon, which is harmless.
+		c.session.waiting.Store(c)
+		c.session.watchTimer.Reset(watchAfter)
+	case responseStreaming:
+		c.startWatch()
 	case responseClosed:
 		c.cancel()
 	}
 	return c.waited.Done()
+}
+
+// streaming is called when the handler has returned a body whose reads may block.
+func (c *responseContext) streaming() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.state = responseStreaming
+	if c.waited != nil {
+		c.startWatch()
+	}
+}
+
+// watchIfPending is called by the session's timer.
+func (c *responseContext) watchIfPending() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.state == responsePending {
+		c.startWatch()
+	}
+}
+
+// startWatch starts the watch goroutine, unless it is running. The caller holds mu.
+func (c *responseContext) startWatch() {
+	if c.next != nil {
+		return
+	}
+	c.next = make(chan *request, 1)
+	// Ignore the error. It occurs only on a closed connection, and the read in watch then fails too.
+	_ = c.session.link.SetReadDeadline(time.Time{})
+	go c.watch()
 }
 
 // watch reads the next request in the background. It ends the session if the client disconnects, or sends a request
@@ -61,7 +98,7 @@ func (c *responseContext) watch() {
 	r := new(request)
 	ok := s.readRequest(r)
 	c.mu.Lock()
-	early := c.state == responseOpen
+	early := c.state < responseEnding
 	c.mu.Unlock()
 	if ok && early {
 		s.server.opts.Log.Warn("a peer has sent a request before the last answer ended", "peer", s.peer)
@@ -100,7 +137,7 @@ func (c *responseContext) Value(key any) any {
 }
 
 // ending is called before the last frames are sent. It records that the response is ending, and reports whether the
-// goroutine that watches for a disconnect is running. After this call, Done no longer starts that goroutine.
+// goroutine that watches for a disconnect is running. After this call, that goroutine is no longer started.
 func (c *responseContext) ending() (watched bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -53,4 +53,46 @@
 //     interrupted (speed.go).
 //   - A request whose pooled connection is stuck is sent once more, on a new connection (silence.go).
 //   - At most eight connections to a node are opened at the same time (pool.go).
+//
+// # Authentication
+//
+// Gossip drops packets that no key decrypts. On the port for reads and the council, these checks come before any
+// response:
+//
+//   - Both sides need a certificate of one of the cluster's CAs, with exactly the node's name. Wildcards do not count.
+//   - Both need the same cluster.label, ring scheme, protocol and council.
+//   - For each read, gossip must list the caller as a member, unless the caller has failed and the council still lists
+//     it.
+//   - For the council's protocol, gossip or the council must list the caller.
+//
+// These rules apply to certificates and connections:
+//
+//   - A node loads only an unexpired certificate that fits its key, name and CA. rookery certs writes files that only
+//     their owner may read (0600).
+//   - Gossip and TLS both authenticate the label, so clusters with different labels do not merge, even with the same
+//     keys. The label is no secret.
+//   - A removed CA is refused at once, also for resumed sessions. Open connections end after their running reads, but
+//     the council's outgoing ones stay until the other side closes them. An expired certificate ends no open
+//     connection.
+//   - A caller has 30 s to authenticate. Beyond 1,024 such callers the oldest is closed, so strangers never displace a
+//     node. The gossip port closes a connection that is silent for 5 s, and does not limit their number.
+//
+// # Accepted limits
+//
+//   - Reads move to a node's successors at once if the node refuses connections. If a connection neither opens nor
+//     fails, they move after 250 ms, or after 750 ms for ranges of 2 MiB or more.
+//   - One silent connection among working ones is closed after five times cluster.peer_timeout. A request on a pooled
+//     connection moves to a new one after one timeout.
+//   - After a reader has paused, its connection can stay silent for as long again, because TCP backs off. The node
+//     moves the body to another connection, but cannot do so for a variant, an uncached object or one without a strong
+//     ETag.
+//
+// # Buffers and checksums
+//
+// The kernel sizes the receive buffers, because smaller ones reduce the throughput on links with latency. With 50
+// clients that read objects of 24 MiB at 0.3 MB/s, the buffers between nodes held 168 MiB, or 335 MiB with a tcp_rmem
+// of 32 MiB.
+//
+// Even with peer_checksums: false, checksums cover everything that the receiver caches, objects up to
+// cache.memory_max_object, variants, and responses to clients with TLS or HTTP/2.
 package peer

@@ -38,6 +38,10 @@ func callOf(op peerop.Operation) call {
 			c.Purpose = object.ToOpen
 		}
 		return c
+	case peerop.Release: // a node without this operation reads these flags as a question, which changes nothing
+		c := callAbout(&op.Part, opFlags{confirm: true})
+		c.OnlyIfHave, c.Purpose = true, object.ToOpen
+		return c
 	case peerop.Question:
 		c := callAbout(&op.Part, opFlags{confirm: true})
 		c.OnlyIfHave, c.IsOnlySource = true, op.AsksSlowNode
@@ -72,6 +76,8 @@ func (c call) operation() (peerop.Operation, error) {
 		Key: c.Key, Pin: *c.Pin, Bytes: c.Range, Mark: c.PurgeMark, RequestID: c.RequestID, PassedOver: c.PassedOver,
 	}
 	switch {
+	case c.flags.confirm && c.OnlyIfHave && c.Purpose == object.ToOpen:
+		return peerop.Release{Part: part}, nil
 	case c.flags.confirm && c.OnlyIfHave:
 		return peerop.Question{Part: part}, nil
 	case c.flags.confirm:

@@ -109,8 +109,9 @@ func TestOperationsKeepTheirFlagsAndArriveUnchanged(t *testing.T) {
 		{peerop.FetchAhead{Part: part}, "0521 false"},
 		{peerop.MakeAhead{Key: variant}, "0120 false"},
 		{peerop.Confirmation{Part: part}, "0501 true"},
-		{peerop.Confirmation{Part: part, MayLeaveEarly: true}, "0509 true"}, // 0.9.0 reads a purpose, and ignores it
+		{peerop.Confirmation{Part: part, MayLeaveEarly: true}, "0509 true"},
 		{peerop.Question{Part: part}, "0701 true"},
+		{peerop.Release{Part: part}, "0709 true"},
 	} {
 		sent := callOf(c.op)
 		frame, err := appendRequest(nil, request{read: sent.ReadRequest, flags: sent.flags})

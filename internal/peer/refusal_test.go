@@ -142,7 +142,7 @@ func TestHelloWithoutARequiredBitIsRefusedWithTheWayToUpgrade(t *testing.T) {
 		testkit.Must(t, err)
 		s.Close()
 		why, _, err := decodeWelcome(welcome)
-		namesWay := strings.Contains(log.String(), "upgrade through 0.9.0, or stop all nodes at once")
+		namesWay := strings.Contains(log.String(), "upgrade one release at a time, or stop all nodes at once")
 		if err != nil || why != refusedProtocol || !namesWay {
 			t.Errorf("the flags %x gave %v, the error %v and the log %q, want a refusal that names the way",
 				payload[len(withoutFlags):], why, err, &log)

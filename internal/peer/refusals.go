@@ -12,7 +12,7 @@ const refusalMemory = 3 * time.Second
 
 // upgradeHint tells the operator what to do about refusedProtocol.
 const upgradeHint = "the releases of the two nodes are too far apart: " +
-	"from an earlier release, upgrade through 0.9.0, or stop all nodes at once"
+	"upgrade one release at a time, or stop all nodes at once"
 
 // refusals records the nodes that this node has refused, or that have refused it. It logs a refusal only once for each
 // combination of node and reason.

@@ -60,6 +60,9 @@ func (w *reply) open(r *request) bool {
 	if a.Body != nil {
 		defer a.Body.Close()
 	}
+	if a.Length > 0 && !a.InMemory() {
+		w.own.streaming()
+	}
 	w.chooseFrames(a, r)
 	return w.send(a, r)
 }

@@ -12,7 +12,7 @@ import (
 
 // Sealed frames carry encrypted bytes on the TLS connection, but outside of TLS records. They are faster than TLS
 // records, because crypto/tls copies each byte twice on each side, and reads one record at a time. Sealed bytes are
-// encrypted and decrypted in place, and a whole frame is written and read at once. docs/dev/security.md describes the
+// encrypted and decrypted in place, and a whole frame is written and read at once. docs/dev/formats.md describes the
 // construction.
 
 const (

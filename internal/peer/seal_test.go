@@ -40,7 +40,7 @@ func (s *sealer) sealed(t *testing.T, data []byte) []byte {
 	return frame[:end]
 }
 
-// The construction is that of docs/dev/security.md. The key changes in the middle of this frame, and the nonce goes on.
+// The construction is that of docs/dev/formats.md. The key changes in the middle of this frame, and the nonce goes on.
 func TestSealedPiecesAreStandardGCM(t *testing.T) {
 	plain := testObject(2*pieceBytes+5).Bytes(0, 2*pieceBytes+5)
 	s := testSealer("secret", piecesPerKey-1)

@@ -10,13 +10,14 @@ import (
 	"math"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/lib/sockets"
 )
 
-// session is the server's side of one connection. One goroutine reads the requests and answers them. While a response
-// is blocked, responseContext starts a second goroutine, which reads from the connection to detect a disconnect.
+// session is the server's side of one connection. One goroutine reads the requests and answers them. If a response
+// waits long, responseContext starts a second goroutine, which reads from the connection to detect a disconnect.
 type session struct {
 	server      *Server
 	frameConn   frameConn
@@ -37,7 +38,10 @@ type session struct {
 
 	writing   chan struct{} // a lock that is held while frames are written
 	keepalive keepalive
-	spare     [1]byte // a buffer for the extra read that checks that a body has ended
+	// watchTimer starts the watch for a disconnect. waiting is the context of the last response whose handler waited.
+	watchTimer *time.Timer
+	waiting    atomic.Pointer[responseContext]
+	spare      [1]byte // a buffer for the extra read that checks that a body has ended
 
 	ctx    context.Context // ends with the connection; set by serve
 	cancel context.CancelFunc
@@ -97,6 +101,8 @@ func (s *session) serve() {
 	s.ctx, s.cancel = context.WithCancel(s.server.ctx)
 	s.keepalive.timer = time.AfterFunc(math.MaxInt64, s.sendKeepalive) // idle until startKeepalive resets it
 	defer s.keepalive.timer.Stop()
+	s.watchTimer = time.AfterFunc(math.MaxInt64, func() { s.waiting.Load().watchIfPending() })
+	defer s.watchTimer.Stop()
 	var next <-chan *request // not nil if another goroutine reads the next request
 	var r request
 	for ok := true; ok && s.setIdle(true); {

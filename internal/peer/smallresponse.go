@@ -76,10 +76,15 @@ func (b *body) result(h *head, req *object.ReadRequest) *object.Result {
 }
 
 // newResult returns the result for a head, without a body. isInMemory says that the body has already arrived. If the
-// body is in memory and is a whole object from the owner's cache, newResult avoids an allocation by using the space
-// that the caller has provided in req.Lent.
+// result is all that the reader needs, newResult uses the memory in req.Lent. Any other result must be allocated,
+// because the node may give it a body that keeps the read's context.
 func (h *head) newResult(req *object.ReadRequest, isInMemory bool) (res *object.Result) {
-	if isInMemory && h.outcome == object.Hit && req.Pin == nil && h.length == h.info.Size && h.length > 0 {
+	isWhole := isInMemory && h.length == h.info.Size && h.length > 0
+	isComplete := isWhole || req.HeadOnly
+	if req.Key.Variant != "" { // the job that makes a variant may outlive the read
+		isComplete = isWhole && h.outcome == object.Hit
+	}
+	if isComplete && req.Pin == nil {
 		res = req.NewAnswer()
 	} else {
 		res = new(object.Result)

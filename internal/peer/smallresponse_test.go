@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
 	"testing"
 	"time"
 
@@ -22,6 +23,20 @@ func fromMemory(o pattern.Object) handlerFunc {
 		if err == nil && !req.HeadOnly {
 			a.SetBytes(from, data[from:to])
 		}
+		return a, err
+	}
+}
+
+// afterWait returns a handler that calls Done, as a node does for a revalidation, and then responds like next.
+func afterWait(next handlerFunc) handlerFunc {
+	return func(ctx context.Context, req *object.ReadRequest) (*object.Result, error) {
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		default:
+		}
+		a, err := next(ctx, req)
+		a.Outcome, a.ForwardStatus = object.Revalidated, http.StatusOK
 		return a, err
 	}
 }

@@ -26,7 +26,7 @@ const (
 	failedRange    failure = 8
 	failedTime     failure = 9
 	// failedBefore marks a cached *object.OriginError. It is followed by the time until the error expires, and then by
-	// the same fields as failedOrigin. The time is 0 for a stale error, which releases up to 0.9.0 read as uncached.
+	// the same fields as failedOrigin. The time is 0 for a stale error.
 	failedBefore failure = 10
 	// failedMarked is followed by a delete marker's time and version, and then by failedOrigin or failedBefore.
 	failedMarked failure = 11

@@ -35,6 +35,9 @@ const (
 	NotificationID = "s3-"
 	// PersonalID is for a soft purge which says that the objects have got headers that S3 shows only to some readers.
 	PersonalID = "personal-"
+	// RevalidationID is for a hard purge of objects that probably have not changed. It makes them Suspect instead of
+	// Dead. To release 0.10.0 it is an ordinary hard purge.
+	RevalidationID = "!revalidate-"
 	// WithholdingID is for notifications of which some may be about the objects of another store.
 	WithholdingID = NotificationID + "withholding-"
 )

@@ -26,4 +26,13 @@
 // Above 200,000 other marks, the council merges the older half of the marks of the bucket that has the most. S3 must
 // revalidate cached objects and cached 404s with a purge index below the merged mark, and the bucket's cached lists
 // end. A node that was down receives all marks as a snapshot, however long it was down.
+//
+// # Accepted limits
+//
+//   - A data directory of 0.5.0 can hold an outdated claim in the council's register. If the claim's member is gone,
+//     the node reports no outside writer of that bucket until it leads the council or receives a snapshot.
+//   - Cached listings can be invalidated needlessly. A node keeps the full names of only the last 4,096 purges. For
+//     earlier ones, it keeps hashes of up to 128 leading bytes of each name. These can confuse long folder names, or
+//     thousands of names in one folder. When the purge of a prefix drops out of the 4,096, it invalidates all earlier
+//     lists of its bucket.
 package purge

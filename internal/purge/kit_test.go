@@ -38,6 +38,8 @@ type record struct {
 	order  *Order
 	bucket string // of a merge
 	upTo   uint64
+	// writers are those of a merge that have not settled it, or nil if it has another cause.
+	writers []string
 }
 
 // history is a naive model of the state: the list of everything that was applied.
@@ -58,6 +60,16 @@ func (s Scope) covers(key object.Key, tags []string) bool {
 		return s.Bucket == key.Bucket && slices.Contains(tags, s.Name)
 	}
 	return false
+}
+
+// unsettled returns the highest merged mark of a bucket that has another cause, or a writer that has not settled it.
+func (h history) unsettled(bucket string) (merged uint64) {
+	for _, e := range h {
+		if e.order == nil && e.bucket == bucket && (e.writers == nil || len(e.writers) > 0) {
+			merged = max(merged, e.upTo)
+		}
+	}
+	return merged
 }
 
 // over returns the newest hard and soft purge that cover an object, and the merged mark.

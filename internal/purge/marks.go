@@ -3,24 +3,29 @@ package purge
 import (
 	"iter"
 	"maps"
+	"strings"
 
 	"github.com/armon/go-radix"
 )
 
 // mark is a purge mark. It holds the numbers of the newest hard and the newest soft purge of one scope. Objects
-// with a purge index below hard are dead, below soft they are stale.
-type mark struct{ hard, soft uint64 }
+// with a purge index below hard are dead, below soft they are stale. suspect is the newest of the soft numbers that
+// allows no stale response, see RevalidationID.
+type mark struct{ hard, soft, suspect uint64 }
 
-func (m *mark) raise(number uint64, soft bool) {
-	if soft {
-		m.soft = max(m.soft, number)
-	} else {
-		m.hard = max(m.hard, number)
+// markOf returns the mark that an order leaves on each of its scopes.
+func markOf(o *Order, number uint64) mark {
+	switch {
+	case o.Soft:
+		return mark{soft: number}
+	case strings.HasPrefix(o.ID, RevalidationID):
+		return mark{soft: number, suspect: number}
 	}
+	return mark{hard: number}
 }
 
 func (m *mark) join(o mark) {
-	m.hard, m.soft = max(m.hard, o.hard), max(m.soft, o.soft)
+	m.hard, m.soft, m.suspect = max(m.hard, o.hard), max(m.soft, o.soft), max(m.suspect, o.suspect)
 }
 
 func (m mark) newest() uint64 { return max(m.hard, m.soft) }
@@ -36,35 +41,41 @@ type bucketMarks struct {
 	prefixes *radix.Tree // of mark
 	// merged is the merged mark. It replaces the marks up to this number, which may have been removed.
 	merged uint64
+	// causes has the highest merged mark for each writer that has not settled it, and for otherCause.
+	causes map[string]uint64
 	newest uint64 // highest number above: objects with at least this purge index are alive
 	// unnamed is the highest number of a purge that State.recent does not have. It ends all older lists.
 	unnamed uint64
+	suspect uint64 // highest mark.suspect
 }
 
 func newBucketMarks(seed uint64) *bucketMarks {
-	return &bucketMarks{seed: seed, objects: make(map[string]mark), tags: make(map[string]mark), prefixes: radix.New()}
+	return &bucketMarks{
+		seed: seed, objects: make(map[string]mark), tags: make(map[string]mark), prefixes: radix.New(),
+		causes: map[string]uint64{otherCause: 0},
+	}
 }
 
-func (b *bucketMarks) raise(s Scope, number uint64, soft bool) {
-	b.newest = max(b.newest, number)
+func (b *bucketMarks) raise(s Scope, to mark) {
+	b.newest, b.suspect = max(b.newest, to.newest()), max(b.suspect, to.suspect)
 	switch s.Kind {
 	case Object:
 		m := b.objects[s.Name]
-		m.raise(number, soft)
+		m.join(to)
 		b.objects[s.Name] = m
 	case Tag:
 		m := b.tags[s.Name]
-		m.raise(number, soft)
+		m.join(to)
 		b.tags[s.Name] = m
 	case Prefix:
 		var m mark
 		if old, ok := b.prefixes.Get(s.Name); ok {
 			m = old.(mark)
 		}
-		m.raise(number, soft)
+		m.join(to)
 		b.prefixes.Insert(s.Name, m)
 	case Bucket:
-		b.whole.raise(number, soft)
+		b.whole.join(to)
 	}
 }
 
@@ -96,8 +107,8 @@ func (b *bucketMarks) overTags(tags Tags) (m mark) {
 // after returns the marks that are newer than upTo.
 func (b *bucketMarks) after(upTo uint64) *bucketMarks {
 	kept := newBucketMarks(b.seed)
-	kept.written, kept.unnamed = b.written, b.unnamed
-	kept.whole, kept.merged, kept.newest = b.whole, b.merged, b.newest
+	kept.written, kept.unnamed, kept.causes = b.written, b.unnamed, maps.Clone(b.causes)
+	kept.whole, kept.merged, kept.newest, kept.suspect = b.whole, b.merged, b.newest, b.suspect
 	for name, m := range b.objects {
 		if m.newest() > upTo {
 			kept.objects[name] = m

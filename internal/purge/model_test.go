@@ -2,6 +2,7 @@ package purge
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -67,6 +68,34 @@ func (m *model) merged(t *rapid.T) {
 	m.log = append(m.log, record{number: m.applied, bucket: bucket, upTo: min(upTo, m.applied)})
 }
 
+var someWriter = rapid.SampledFrom([]string{"n1/a", "n2/b"})
+
+func (m *model) loseWriters(t *rapid.T) {
+	m.applied = m.next(t)
+	bucket, writers := someBucket.Draw(t, "bucket"), rapid.SliceOfN(someWriter, 1, 2).Draw(t, "writers")
+	m.state.MergeMarks(m.applied, bucket, ConfirmAll, writers...)
+	m.log = append(m.log, record{number: m.applied, bucket: bucket, upTo: m.applied, writers: writers})
+}
+
+// settle settles a writer's marks in each bucket in which it has no later one.
+func (m *model) settle(t *rapid.T) {
+	writer, upTo := someWriter.Draw(t, "writer"), m.applied-rapid.Uint64Range(0, m.applied).Draw(t, "lag")
+	canSettle, hasSettled, hasLater := m.state.CanSettle(writer, upTo), false, map[string]bool{}
+	m.state.Settle(writer, upTo)
+	for i, e := range slices.Backward(m.log) {
+		if !slices.Contains(e.writers, writer) {
+			continue
+		}
+		hasLater[e.bucket] = hasLater[e.bucket] || e.upTo > upTo
+		if !hasLater[e.bucket] {
+			m.log[i].writers, hasSettled = slices.DeleteFunc(e.writers, func(w string) bool { return w == writer }), true
+		}
+	}
+	if canSettle != hasSettled {
+		t.Errorf("CanSettle(%s, %d) = %t, want %t", writer, upTo, canSettle, hasSettled)
+	}
+}
+
 // again repeats entries that were applied, as when the log is read after a restart.
 func (m *model) again(t *rapid.T) {
 	old := rapid.Uint64Range(0, m.applied).Draw(t, "old")
@@ -108,6 +137,12 @@ func (m *model) check(t *rapid.T) {
 		t.Errorf("%v %q at index %d: validity %d, want %d (hard %d, soft %d, merged %d)",
 			key, tags, index.Applied, got, want, hard, soft, merged)
 	}
+	unsettled := m.log.unsettled(key.Bucket)
+	got = m.state.JudgeInOutage(key, tagged(tags...), index)
+	if want := expected(index, m.council, hard, soft, unsettled); got != want && (want != Suspect || got != Dead || index.Applied >= hard) {
+		t.Errorf("%v %q at index %d in an outage: validity %d, want %d (hard %d, soft %d, unsettled %d)",
+			key, tags, index.Applied, got, want, hard, soft, unsettled)
+	}
 	mark := m.state.PurgeMark(key, tagged(tags...))
 	if mark.Council != m.council || mark.Applied != hard && (hard > merged || mark.Applied > hard) {
 		t.Errorf("%v %q: mark %v, want %d (merged %d)", key, tags, mark, hard, merged)
@@ -142,6 +177,7 @@ func TestMarksAgreeWithTheHistory(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"purge": m.apply, "purge more": m.apply, "tick": m.pass, "trim": m.merged, "log again": m.again,
 			"restart": m.restart, "join": m.join, "": m.check, "check": m.check,
+			"lose writers": m.loseWriters, "settle": m.settle,
 		})
 	})
 }

@@ -16,9 +16,14 @@ import (
 // in place of tags the real buckets, each with its own merged mark and the newest number that it has
 // in the table. A node of 0.1.0 that applies more entries writes the same bucket again,
 // but now the applied number differs. Then the bucket is ignored.
+//
+// The causes of merged marks stand among the real buckets, each named by its bucket, causeSeparator and its writer.
+// Release 0.10.0 ignores these names, and leaves them out of its own snapshots.
 const (
 	tableBucket = "\x00"
 	blockLines  = 14 // fit into the longest name
+
+	causeSeparator = "\x00"
 )
 
 // blocks yields the used lines in blocks. Each line is encoded as its index, the number of its
@@ -55,24 +60,25 @@ func (l *line) append(dst []byte) []byte {
 }
 
 // appendTable appends the bucket with the table.
-func (s *State) appendTable(dst []byte, buckets []string) []byte {
+func (s *State) appendTable(dst []byte) []byte {
 	dst = binary.AppendUvarint(mark{hard: s.applied}.append(wire.AppendText(dst, tableBucket)), 0)
 	dst = binary.AppendUvarint(dst, uint64((s.table.used+blockLines-1)/blockLines))
 	for block := range s.table.blocks() {
 		dst = mark{hard: 1}.append(wire.AppendText(dst, string(block)))
 	}
-	var written []string
-	for _, name := range buckets {
-		if s.buckets[name].written > 0 {
-			written = append(written, name)
+	exact := map[string]mark{}
+	for name, b := range s.buckets {
+		b = b.forSnapshot()
+		if b.written > 0 {
+			exact[name] = mark{hard: b.merged, soft: b.written}
+		}
+		if b.merged > 0 && len(name) < maxSnapshotName/2 { // the other half is for the writer
+			for writer, number := range b.causes {
+				exact[name+causeSeparator+writer] = mark{hard: number}
+			}
 		}
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(written)))
-	for _, name := range written {
-		b := s.buckets[name]
-		dst = mark{hard: b.merged, soft: b.written}.append(wire.AppendText(dst, name))
-	}
-	return binary.AppendUvarint(dst, 0)
+	return binary.AppendUvarint(appendMarks(dst, len(exact), sorted(exact)), 0)
 }
 
 // readTable reads the rest of the bucket that appendTable has written.

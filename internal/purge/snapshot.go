@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"rookery/internal/lib/wire"
 	"rookery/internal/object"
@@ -32,16 +33,20 @@ func (s *State) AppendSnapshot(dst []byte) []byte {
 	defer s.writing.Unlock()
 	dst = binary.AppendUvarint(append(dst, snapshotFormat), s.applied)
 	dst = s.all.append(dst)
-	buckets := slices.Sorted(maps.Keys(s.buckets))
-	if s.table.used == 0 {
-		dst = binary.AppendUvarint(dst, uint64(len(buckets)))
-	} else {
-		dst = s.appendTable(binary.AppendUvarint(dst, uint64(len(buckets))+1), buckets)
-	}
-	for _, name := range buckets {
-		dst = s.buckets[name].append(wire.AppendText(dst, name))
+	dst = s.appendTable(binary.AppendUvarint(dst, uint64(len(s.buckets))+1))
+	for _, name := range slices.Sorted(maps.Keys(s.buckets)) {
+		dst = s.buckets[name].forSnapshot().append(wire.AppendText(dst, name))
 	}
 	return dst
+}
+
+// forSnapshot returns the marks with a merged mark in place of mark.suspect. Every release reads that, and it costs
+// no bytes.
+func (b *bucketMarks) forSnapshot() *bucketMarks {
+	stored := *b
+	stored.causes = maps.Clone(b.causes)
+	stored.raiseMerged(b.suspect, nil)
+	return &stored
 }
 
 func (b *bucketMarks) append(dst []byte) []byte {
@@ -122,8 +127,14 @@ func (r *snapshotReader) state() (applied uint64, all mark, buckets map[string]*
 			b.merged, b.written = exact.hard, exact.soft
 		}
 		b.newest = max(b.whole.newest(), b.merged, b.written)
+		b.causes[otherCause] = b.merged // unless the snapshot has the causes
 		r.bucket(b)
 		buckets[name] = b
+	}
+	for name, m := range r.exact {
+		if bucket, writer, ok := strings.Cut(name, causeSeparator); ok && buckets[bucket] != nil {
+			buckets[bucket].causes[writer] = m.hard
+		}
 	}
 	return r.applied, all, buckets
 }

@@ -22,7 +22,7 @@ const (
 	// Stale means that a soft purge covers the object.
 	Stale
 	// Suspect means that the object may have been purged: its purge index is from another
-	// council, or below the merged mark. It must be revalidated with S3 first.
+	// council, or below the merged mark or a purge with a RevalidationID. It must be revalidated with S3 first.
 	Suspect
 	// Dead means that a hard purge covers the object.
 	Dead
@@ -68,27 +68,34 @@ func (s *State) PurgeIndex() object.PurgeIndex { return *s.index.Load() }
 // result of Judge has changed. The caller must not modify the value.
 func (s *State) Known() *object.PurgeIndex { return s.index.Load() }
 
-// Apply adds an order's marks and then advances the purge index to its number. It ignores a number
+// Apply adds the marks of some orders and then advances the purge index to their number. It ignores a number
 // that is already applied.
-func (s *State) Apply(number uint64, o *Order) {
+func (s *State) Apply(number uint64, orders ...*Order) {
 	defer s.change()()
 	if number <= s.applied {
 		return
 	}
 	s.newest = number
-	for _, scope := range o.Scopes {
-		if scope.Kind == All {
-			s.all.raise(number, o.Soft)
-			continue
-		}
-		s.recordName(scope, number)
-		if b := s.bucket(scope.Bucket); scope.Kind == Object && !o.Soft {
-			b.raiseObject(s.table, scope.Name, number)
-		} else {
-			b.raise(scope, number, o.Soft)
-		}
+	for _, o := range orders {
+		s.raise(o.Scopes, markOf(o, number))
 	}
 	s.advance(number)
+}
+
+// raise adds a mark to some scopes. The caller holds mu.
+func (s *State) raise(scopes []Scope, to mark) {
+	for _, scope := range scopes {
+		if scope.Kind == All {
+			s.all.join(mark{hard: max(to.hard, to.suspect), soft: to.soft}) // a snapshot has no other place for it
+			continue
+		}
+		s.recordName(scope, to.newest())
+		if b := s.bucket(scope.Bucket); scope.Kind == Object && to.hard > 0 {
+			b.raiseObject(s.table, scope.Name, to.hard)
+		} else {
+			b.raise(scope, to)
+		}
+	}
 }
 
 // Pass advances the purge index to a number that has no marks, such as a tick or a change of
@@ -103,8 +110,8 @@ func (s *State) Pass(number uint64) {
 // MergeMarks replaces the bucket's marks up to and including upTo by one merged mark, except hard ones of single
 // objects. From then on objects in the bucket with a purge index below upTo are Suspect. number is the
 // position of the merge's own entry in the log; a higher upTo is lowered to it. The merged mark of object.Every
-// applies to all buckets.
-func (s *State) MergeMarks(number uint64, bucket string, upTo uint64) {
+// applies to all buckets. writers are the members whose missing purges the mark stands for, if that is its cause.
+func (s *State) MergeMarks(number uint64, bucket string, upTo uint64, writers ...string) {
 	if bucket == tableBucket { // to a leader of 0.1.0, the table was the largest bucket
 		s.Pass(number)
 		return
@@ -124,7 +131,7 @@ func (s *State) MergeMarks(number uint64, bucket string, upTo uint64) {
 		old = newBucketMarks(seedOf(bucket))
 	}
 	kept := old.after(dropUpTo)
-	kept.merged, kept.newest = max(kept.merged, upTo), max(kept.newest, upTo)
+	kept.raiseMerged(upTo, writers)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.buckets[bucket] = kept
@@ -181,6 +188,16 @@ func (s *State) Join(council [16]byte) {
 // Judge checks a cached object, or a cached absence, against the marks. tags may be nil
 // if there are none. The result is only reliable if the node held a lease before the call.
 func (s *State) Judge(key object.Key, tags Tags, index object.PurgeIndex) Validity {
+	return s.judge(key, tags, index, false)
+}
+
+// JudgeInOutage is Judge for a response that S3 has failed to revalidate. It ignores the merged marks that their
+// writers have settled.
+func (s *State) JudgeInOutage(key object.Key, tags Tags, index object.PurgeIndex) Validity {
+	return s.judge(key, tags, index, true)
+}
+
+func (s *State) judge(key object.Key, tags Tags, index object.PurgeIndex, inOutage bool) Validity {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if index.Council != s.council {
@@ -190,10 +207,10 @@ func (s *State) Judge(key object.Key, tags Tags, index object.PurgeIndex) Validi
 		return Alive
 	}
 	m, b := s.all, s.buckets[key.Bucket]
-	merged := s.outerMerged(key.Bucket)
+	merged := s.outerMerged(key.Bucket, inOutage)
 	if b != nil && index.Applied < b.newest {
 		m.join(b.over(key.Name, tags))
-		merged = max(merged, b.merged)
+		merged = max(merged, b.mergedMark(inOutage))
 		if index.Applied < b.written {
 			hard, lost := s.table.over(b.hashOf(key.Name))
 			m.hard, merged = max(m.hard, hard), max(merged, lost)
@@ -202,7 +219,7 @@ func (s *State) Judge(key object.Key, tags Tags, index object.PurgeIndex) Validi
 	switch {
 	case index.Applied < m.hard:
 		return Dead
-	case index.Applied < merged:
+	case index.Applied < max(merged, m.suspect):
 		return Suspect
 	case index.Applied < m.soft:
 		return Stale

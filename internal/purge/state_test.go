@@ -163,3 +163,32 @@ func TestMalformedOrders(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestAPurgeForRevalidationKeepsBytesAndAllowsNoStaleResponse(t *testing.T) {
+	tags := func(yield func(string) bool) { yield("t") }
+	covered, beside := object.Key{Bucket: "b", Name: "a/k"}, object.Key{Bucket: "b", Name: "other"}
+	for _, scope := range []Scope{{Object, "b", "a/k"}, {Prefix, "b", "a/"}, {Tag, "b", "t"}, {Bucket, "b", ""}} {
+		s := joined()
+		s.Apply(2, order(false, Scope{Object, "b", "written"}))
+		s.Apply(5, &Order{ID: RevalidationID + "1", Scopes: []Scope{scope}}, order(false, Scope{Bucket, "c", ""}))
+		if got := s.Judge(beside, nil, indexAt(4)); got != Alive && scope.Kind != Bucket {
+			t.Errorf("%v: an object outside the scope is %v, want %v", scope, got, Alive)
+		}
+		restored := joined()
+		if err := restored.Restore(s.AppendSnapshot(nil)); err != nil {
+			t.Fatal(err)
+		}
+		for name, s := range map[string]*State{"applied": s, "restored": restored} {
+			got := [...]Validity{
+				s.Judge(covered, tags, indexAt(4)), s.JudgeInOutage(covered, tags, indexAt(4)),
+				s.Judge(covered, tags, indexAt(5)), s.Judge(object.Key{Bucket: "c", Name: "k"}, nil, indexAt(4)),
+			}
+			if want := [...]Validity{Suspect, Suspect, Alive, Dead}; got != want {
+				t.Errorf("%v, %s: got %v, want %v", scope, name, got, want)
+			}
+			if got := s.PurgeMark(covered, tags).Applied; got != 0 {
+				t.Errorf("%v, %s: the bytes before %d are dead, want none", scope, name, got)
+			}
+		}
+	}
+}

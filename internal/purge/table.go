@@ -34,7 +34,7 @@ func (b *bucketMarks) hashOf(name string) uint64 { return xxh3.HashStringSeed(na
 func (b *bucketMarks) raiseObject(t *table, name string, number uint64) {
 	b.newest = max(b.newest, number)
 	if number > maxNumber { // it does not fit into the table
-		b.merged = max(b.merged, number)
+		b.raiseMerged(number, nil)
 		return
 	}
 	b.written = max(b.written, number)

@@ -128,7 +128,7 @@ func TestSnapshotsOfRelease010(t *testing.T) {
 	for _, later := range []bool{false, true} {
 		if later {
 			old.applied = 5000
-			old.buckets["b"].raise(Scope{Object, "b", "later"}, 5000, false)
+			old.buckets["b"].raise(Scope{Object, "b", "later"}, mark{hard: 5000})
 		}
 		again := joined()
 		if err := again.Restore(old.appendSnapshot()); err != nil {

@@ -19,7 +19,7 @@ func (s *State) Untouched(bucket string, index object.PurgeIndex) bool {
 func (s *State) UntouchedUnder(bucket, prefix string, index object.PurgeIndex) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if index.Council != s.council || index.Applied < max(s.all.newest(), s.outerMerged(bucket)) {
+	if index.Council != s.council || index.Applied < max(s.all.newest(), s.outerMerged(bucket, false)) {
 		return false
 	}
 	b := s.buckets[bucket]

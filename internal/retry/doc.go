@@ -1,5 +1,10 @@
-// Package retry decides whether a read sends a further request to S3. Package flight and its callers run the attempts.
-// Package origin sends and limits them, and reports their outcomes. Both pass their durations as arguments.
+// Package retry sends a node's HEADs and GETs to the origin, and decides whether a read sends a further request.
+// Package origin chooses the replica and limits the requests. The callers pass their durations as arguments.
+//
+// Retries.Send makes one attempt, a Request (request.go). A Watch times it (watch.go), compares it with the bucket's
+// latencies (latencies.go), and hedges it if a rule applies (hedge.go, race.go). A request has no timer of its own: the
+// bucket's watchdog calls the Watch when a check is due (watchdog.go). After a failure the caller asks Retries.Retry
+// whether to make another attempt (retries.go, stall.go).
 //
 // A retry follows a failure. A hedge runs beside a slow request, and the first success or final error ends the other.
 // Until four requests have measured S3's usual time, a Watch hedges only if a reader joins.
@@ -21,12 +26,12 @@
 //	8 times the usual time plus 3 s, Watch       the budget; if all are      the first request ends; the 3 s or 1 s
 //	or plus 1 s if a reader joins                slow, one each 2 to 120 s   double with each hedge
 //	a late reader of the same bytes  Watch.Join  as in the row above         the fetch has had a hedge
-//	a small body pauses              Watch       the credit                  the fetch has had a hedge
-//	a header is later than most      Race        the credit, and a free slot one hedge for each request
+//	s3.hedge: a header is later than Watch       the credit, and a free slot the header or body has had a hedge
+//	most, or a small body pauses
 //
 // So a fetch counts at most 3 attempts before its response begins, 12 if S3 throttles it, and 13 with replicas. A chunk
 // that arrives without a failure resets the count. A MaxAttempts that is set also replaces the 12, unless
-// MaxRefusedAttempts is set too. Each attempt and each hedge of a Watch is one call of the origin, which can add these:
+// MaxRefusedAttempts is set too. Each attempt and each hedge is one call of the origin, which can add these:
 //
 //	further request of one call      at most                why it is decided elsewhere
 //	failover                         one per other replica  origin has the breakers, and knows which replica may lag

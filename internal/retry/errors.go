@@ -15,20 +15,17 @@ var ErrClosed = fmt.Errorf("node is closed: %w", object.ErrUnreachable)
 
 // IsTemporary reports whether the same request may succeed the next time.
 func IsTemporary(err error) bool {
-	if errors.Is(err, object.ErrGone) || errors.Is(err, object.ErrBroken) {
+	if s3Err, ok := errors.AsType[*object.OriginError](err); ok && !s3Err.Temporary() {
 		return false
 	}
-	var origin *object.OriginError
-	return !errors.As(err, &origin) || origin.Temporary()
+	return !errors.Is(err, object.ErrGone) && !errors.Is(err, object.ErrBroken)
 }
 
 // AsOrigin converts a network error to an *object.OriginError with status 502, or 504 for a timeout.
 func AsOrigin(err error) error {
-	var origin *object.OriginError
+	_, isOrigin := errors.AsType[*object.OriginError](err)
 	switch {
-	case err == nil:
-		return nil
-	case errors.As(err, &origin), errors.Is(err, object.ErrGone), errors.Is(err, object.ErrBroken),
+	case err == nil, isOrigin, errors.Is(err, object.ErrGone), errors.Is(err, object.ErrBroken),
 		errors.Is(err, ErrClosed):
 		return err
 	case errors.Is(err, context.Canceled):
@@ -54,8 +51,10 @@ func isRetryable(err error) bool {
 	return IsTemporary(err) && !isUnsent && !errors.Is(err, ErrClosed) && !errors.Is(err, object.ErrSlowList)
 }
 
-// isAnswer reports whether an error is a definitive response from S3, which a hedge would get too.
-func isAnswer(err error) bool { return errors.Is(err, object.ErrNotModified) || !IsTemporary(err) }
+// isFinal reports whether a request has succeeded, or has got an error response that a hedge would get too.
+func isFinal(err error) bool {
+	return err == nil || !IsTemporary(err) || errors.Is(err, object.ErrNotModified)
+}
 
 // isRequestTimeout reports whether S3, or a load balancer in front of it, has timed out waiting for the request.
 // Clients normally retry this error themselves, but they cannot once the body has begun.

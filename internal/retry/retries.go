@@ -30,7 +30,7 @@ type Policy struct {
 	MaxRefusedAttempts int
 }
 
-// Timing has the durations of the rules. The caller gives the reason for each value.
+// Timing holds the durations for retries and hedges. Package node/internal/timing sets and explains the values.
 type Timing struct {
 	InitialBackoff, MaxBackoff, StallLimit time.Duration // the defaults of Policy
 
@@ -45,25 +45,28 @@ type Timing struct {
 	FirstTrialPause, LastTrialPause time.Duration
 }
 
-// Retries decides whether a failed request to a bucket's S3 is retried. Safe for concurrent use.
+// Retries sends the requests to a bucket's S3, and decides whether they are retried or hedged. Safe for concurrent use.
 type Retries struct {
-	policy Policy
-	timing Timing
-	jitter func(ceiling time.Duration) time.Duration
-	budget retryBudget
-	speeds speeds
+	policy    Policy
+	timing    Timing
+	jitter    func(ceiling time.Duration) time.Duration
+	budget    retryBudget
+	latencies latencies
+	watchdog  watchdog
 	// The metric's counters for the outcomes of a failed or slow attempt.
 	retried, attemptsSpent, budgetSpent, toldToWait, hedged, stalled *metrics.Counter
 }
 
-// New returns the Retries for one bucket, and registers their metrics with the bucket's name as a label.
-func New(p Policy, t Timing, bucket string, now func() time.Time, set *metrics.Set) *Retries {
+// New returns the Retries for one bucket, and registers their metrics with the bucket's name as a label. All
+// requests are cancelled when ctx ends.
+func New(ctx context.Context, p Policy, t Timing, bucket string, now func() time.Time, set *metrics.Set) *Retries {
 	p.MaxRefusedAttempts = cmp.Or(p.MaxRefusedAttempts, p.MaxAttempts, 12)
 	p.MaxAttempts, p.StallLimit = cmp.Or(p.MaxAttempts, 3), cmp.Or(p.StallLimit, t.StallLimit)
 	p.InitialBackoff = cmp.Or(p.InitialBackoff, t.InitialBackoff)
 	p.MaxBackoff = cmp.Or(p.MaxBackoff, t.MaxBackoff)
 	r := &Retries{policy: p, timing: t, jitter: fullJitter}
-	r.budget.now, r.budget.period, r.speeds.timing = now, t.RetryPeriod, &r.timing
+	r.budget.now, r.budget.period, r.latencies.timing = now, t.RetryPeriod, &r.timing
+	r.watchdog.start(ctx)
 	count := func(label string) *metrics.Counter {
 		return set.GetOrCreateCounter(fmt.Sprintf("rookery_origin_retries_total{bucket=%q,outcome=%q}", bucket, label))
 	}
@@ -72,8 +75,12 @@ func New(p Policy, t Timing, bucket string, now func() time.Time, set *metrics.S
 	return r
 }
 
-// CountRequest must be called for every request to S3, including retries, because the budget is a share of them.
+// CountRequest must be called for every request to S3 that does not pass Send, including retries, because the budget is
+// a share of all requests.
 func (r *Retries) CountRequest() { r.budget.countRequests(1) }
+
+// UsualTime returns how long the bucket's S3 usually takes to begin a response.
+func (r *Retries) UsualTime() time.Duration { return r.latencies.usual(headerPhase) }
 
 // fullJitter returns a random wait below ceiling, so that requests that failed together are not retried together.
 func fullJitter(ceiling time.Duration) time.Duration { return rand.N(ceiling) }
@@ -124,7 +131,7 @@ func (r *Retries) retryThrottled(ctx context.Context, failures int, err error) b
 
 // reserveHedge reports whether a request that is overdue by lag should be hedged. If so, the hedge counts as a retry.
 func (r *Retries) reserveHedge(p phase, lag time.Duration) bool {
-	if !r.budget.spend(0) || !r.speeds.mayHedge(p, lag) || !r.budget.spend(1) {
+	if !r.budget.spend(0) || !r.latencies.mayHedge(p, lag) || !r.budget.spend(1) {
 		return false
 	}
 	r.hedged.Inc()

@@ -52,7 +52,7 @@ func TestRetryWaits(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := New(c.policy, testTiming, "b", time.Now, metrics.NewSet())
+				r := New(t.Context(), c.policy, testTiming, "b", time.Now, metrics.NewSet())
 				r.jitter = func(ceiling time.Duration) time.Duration { return ceiling }
 				for i, err := range c.errs {
 					start := time.Now()
@@ -86,7 +86,7 @@ func TestFullJitter(t *testing.T) {
 func TestRetryWaitEndsWithNode(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	r := New(Policy{InitialBackoff: time.Hour, MaxBackoff: time.Hour}, testTiming, "b", time.Now, metrics.NewSet())
+	r := New(t.Context(), Policy{InitialBackoff: time.Hour, MaxBackoff: time.Hour}, testTiming, "b", time.Now, metrics.NewSet())
 	if err := r.Retry(ctx, 1, slowDown(0)); !errors.Is(err, ErrClosed) {
 		t.Errorf("got %v", err)
 	}
@@ -96,7 +96,7 @@ func TestRetryWaitEndsWithNode(t *testing.T) {
 func TestRetryBudget(t *testing.T) {
 	now := time.Unix(1_000, 0)
 	set := metrics.NewSet()
-	r := New(Policy{InitialBackoff: 1, MaxBackoff: 1}, testTiming, "b", func() time.Time { return now }, set)
+	r := New(t.Context(), Policy{InitialBackoff: 1, MaxBackoff: 1}, testTiming, "b", func() time.Time { return now }, set)
 	fail := func(requests int) (retried int) {
 		for range requests {
 			r.CountRequest()
@@ -176,7 +176,7 @@ func TestAttemptsOfARefusedRead(t *testing.T) {
 		"that after a single attempt": {maxAttempts: 1, mayFailOver: true, want: 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r := New(Policy{MaxAttempts: c.maxAttempts}, testTiming, "b", time.Now, metrics.NewSet())
+			r := New(t.Context(), Policy{MaxAttempts: c.maxAttempts}, testTiming, "b", time.Now, metrics.NewSet())
 			for c.isSpent && r.budget.spend(1) {
 				r.CountRequest()
 			}

@@ -50,13 +50,13 @@ func auditOutputs(ctx context.Context, e env) (all []audit.Output, err error) {
 		all = append(all, objects)
 	}
 	if a.File.Path != "" { // last, because it is open from here on
-		file, err := audit.OpenFile(audit.FileOptions{
+		files, err := audit.FileOutputs(audit.FileOptions{
 			Path: a.File.Path, MaxBytes: a.File.MaxBytes, Backups: a.File.Backups, Daily: a.File.Daily,
 		})
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, audit.Output{Name: "file", To: file, Blocking: true})
+		all = append(all, files...)
 	}
 	return all, nil
 }

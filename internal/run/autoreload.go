@@ -12,7 +12,7 @@ import (
 
 // autoReload implements AutoReload.
 func (r *reloader) autoReload(ctx context.Context) error {
-	// These checks come before the permit, so that the attempts do not turn an operator's reload away.
+	// These checks come before the permit, so that the attempts do not delay an operator's reload.
 	noted := wholefile.Note(r.live.config().Path())
 	if err := noted.Check(); err != nil {
 		return err
@@ -21,7 +21,8 @@ func (r *reloader) autoReload(ctx context.Context) error {
 	if err := noted.Check(); err != nil {
 		return err
 	}
-	return r.reloadInTurn(ctx, noted)
+	_, err := r.reloadInTurn(ctx, noted)
+	return err
 }
 
 // nextFiles returns the files that a reload would read. It loads the configuration for their names alone, because
@@ -30,7 +31,7 @@ func (r *reloader) nextFiles() []string {
 	if r.load == nil {
 		return nil
 	}
-	next, _, err := r.load()
+	next, _, err := r.live.config().DespiteMissing(r.load())
 	if err != nil {
 		return append(r.live.config().Files(), config.Unusable(err).Paths()...)
 	}
@@ -74,6 +75,10 @@ func (r *reloader) useSecrets(ctx context.Context, now config.SecretFiles) (appl
 	r.generations.use(p)
 	changed, _ := config.Compare(before, next)
 	r.log.Info("changed files are in use", "files", "secrets", "changed", changed)
+	if paths := next.SecretFiles().Missing(); len(paths) > 0 {
+		r.log.Warn("files with secrets are missing, so their secrets match nothing: "+
+			"restore the files, or remove them from the configuration", "paths", paths)
+	}
 	if names := next.Admin.TokensWith(config.TokenFileUnusable); len(names) > 0 {
 		r.log.Warn("the files of limited tokens cannot be used, any former tokens stay in use", "tokens", names)
 	}

@@ -35,7 +35,7 @@ func TestTheManualsBills(t *testing.T) {
 			testkit.Must(t, err)
 			return n
 		}
-		text := "node: {name: n}\nbuckets: [{name: b, s3: {bucket: b}, " +
+		text := "node: {name: n}\ncache: {ttl: 1h}\nbuckets: [{name: b, s3: {bucket: b}, " +
 			"auth: {enabled: false}}]\nprices: {" + strings.Trim(row[4], "`") + "}"
 		cfg, _, err := config.Parse("", []byte(text), os.LookupEnv)
 		testkit.Must(t, err)

@@ -10,6 +10,7 @@ import (
 	"rookery/internal/cost/forecast"
 	"rookery/internal/lib/disksize"
 	"rookery/internal/object"
+	"rookery/internal/run/passedlists"
 	"rookery/node"
 	"rookery/store"
 )
@@ -41,10 +42,11 @@ func openStore(ctx context.Context, e env, purges *purges, f *forecast.Forecast)
 	return s, nil
 }
 
-// cacheWatchers are the parts to which the cache reports.
+// cacheWatchers are the parts to which the cache reports, and which say what it may leave out.
 type cacheWatchers struct {
 	unseen      *unseenWriters
 	prefetching *prefetching
+	passed      *passedlists.Buckets
 }
 
 // openCache opens the part that reads objects from the disk, other nodes and the origins in use.
@@ -56,7 +58,8 @@ func openCache(
 		Name: e.cfg.Node.Name, Zone: e.cfg.Node.Zone, Store: disk,
 		Ring: others.ring, AllZones: others.allZones,
 		OwnsNothing: e.cfg.Cluster.Weight == 0, Outsiders: others.outsiders,
-		Purges: purges.state, Purge: purges.purgeReplaced, Buckets: live.get().nodeBuckets(purges.follower),
+		Purges: purges.state, Purge: purges.purgeReplaced,
+		Buckets:     live.get().nodeBuckets(purges.follower, watch.passed),
 		Changed:     watch.unseen.changed,
 		FlightBytes: share.flights, FinishBytes: e.cfg.Cache.FinishAbandonedBytes, DocumentBytes: share.lists,
 		MaxWaiting: maxWaitingReads(e.cfg.Server.MaxConcurrentRequests), Log: e.log, Metrics: e.metrics,

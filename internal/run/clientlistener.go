@@ -11,6 +11,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/lib/sendgate"
 	"rookery/internal/peer/cuts"
+	"rookery/internal/run/sample"
 	"rookery/internal/run/yatagarasu"
 	"rookery/internal/serve"
 	"rookery/internal/serve/chain"
@@ -27,6 +28,7 @@ type coreParts struct {
 	gate        *sendgate.Gate
 	telemetry   *telemetry
 	prefetching *prefetching
+	sampler     *sample.Sampler
 	facade      *yatagarasu.Facade // nil unless the configuration is one of Yatagarasu
 	isReady     func() bool        // for the probes of load balancers
 }
@@ -37,7 +39,9 @@ func newCore(e env, policy serve.Policy, p coreParts) (*serve.Core, error) {
 	outputs := &observe.Options{
 		Log: e.log, AccessLog: e.options.AccessLog, Metrics: e.metrics, Audit: t.outputs.audit,
 		Ledger: readCounter{t.ledger, t.hottest}, Exemplar: t.exemplars.Add, Timed: t.durations.addRequest,
-		Further: func(r *serve.Route) []serve.Observer { return append(t.observers(r), p.prefetching.observer(r)) },
+		Further: func(r *serve.Route) []serve.Observer {
+			return append(t.observers(r), p.prefetching.observer(r), p.sampler.Observer())
+		},
 	}
 	if p.facade != nil {
 		outputs.Answered = p.facade.Answered
@@ -66,6 +70,7 @@ func serveClients(e env, ln net.Listener, secure *tls.Config, core *serve.Core, 
 	c.follow(e.cfg)
 	g := gateway.New(core, gateway.Options{
 		Log: e.log, Timeouts: clientTimeouts(e.cfg), RecordBytes: divideMemory(e.cfg.Cache.MemoryBytes).buffers,
+		LargeWriteBytes: min(e.cfg.Cache.MemoryBytes/4, 256*mib),
 	})
 	c.connections.SpareSlowest(g)
 	handler := g.Handler()

@@ -22,7 +22,11 @@ const notificationsTimeout = 10 * time.Second
 // as the file shows that. Otherwise it returns "".
 func WhyUnfollowed(cfg *config.Config, b *config.Bucket) string {
 	switch {
-	case !b.IsFollowed() || len(queuesFor(cfg, b)) > 0:
+	case !b.IsFollowed():
+		return ""
+	case whyEventless(b.S3.Bucket) != "":
+		return status.WithCure(whyEventless(b.S3.Bucket), "choose another profile")
+	case len(queuesFor(cfg, b)) > 0:
 		return ""
 	case b.S3.IsAWS():
 		return status.WithCure("AWS sends events only to a queue, and events.sqs has none for it",
@@ -49,6 +53,8 @@ func TryFollowing(ctx context.Context, cfg *config.Config) Finding {
 // checkEvents finds out whether the events of a bucket with the profile followed reach the cluster.
 func checkEvents(ctx context.Context, cfg *config.Config, b *config.Bucket, at *origin.Origin) (f Finding) {
 	switch queues := queuesFor(cfg, b); {
+	case whyEventless(b.S3.Bucket) != "":
+		f.Failed = true
 	case len(queues) > 0:
 		f = checkNotifications(ctx, b, at, queues)
 	case b.S3.IsAWS():
@@ -90,6 +96,10 @@ func checkNotifications(ctx context.Context, b *config.Bucket, at *origin.Origin
 	ctx, cancel := context.WithTimeout(ctx, notificationsTimeout)
 	defer cancel()
 	n, err := at.Notifications(ctx)
+	if lacksNotifications(err) {
+		return Finding{Failed: true, Detail: err.Error(), Text: status.WithCure(
+			"the store has no notifications for the bucket", "choose another profile")}
+	}
 	if err != nil {
 		return Finding{IsRemark: true, Detail: err.Error(), Text: status.WithCure(
 			"the bucket's notifications cannot be read", "allow s3:GetBucketNotification")}

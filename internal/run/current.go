@@ -71,7 +71,13 @@ func (c *current) reliesOnPurges(key object.Key) bool {
 }
 
 // twins returns an object under its names in all buckets that show it.
-func (c *current) twins(of object.Key) []object.Key { return c.get().views.Twins(of) }
+func (c *current) twins(of object.Key) []object.Key {
+	g := c.get()
+	if few, ok := g.twinViews[of.Bucket]; ok {
+		return few.Twins(of)
+	}
+	return g.views.Twins(of)
+}
 
 // prices returns the prices in use and their currency.
 func (c *current) prices() (savings.Prices, string) {
@@ -128,6 +134,20 @@ func (c *current) bucketsOfS3(b *config.Bucket) func(context.Context) ([]string,
 			return nil, object.ErrUnknownBucket
 		}
 		return at.Buckets(ctx)
+	}
+}
+
+// existsAtS3 returns a function that reports whether an endpoint has a bucket; nil for a single bucket.
+func (c *current) existsAtS3(b *config.Bucket) func(context.Context, string) (bool, error) {
+	if b.Name != object.Every {
+		return nil
+	}
+	return func(ctx context.Context, bucket string) (bool, error) {
+		at := c.get().origins[object.Every]
+		if at == nil { // a reload has removed it
+			return false, object.ErrUnknownBucket
+		}
+		return at.Exists(ctx, bucket)
 	}
 }
 

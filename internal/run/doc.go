@@ -37,4 +37,11 @@
 // start, a reload and [Check] run both steps; [PolicyWithoutNode] runs the second.
 //
 // To add a handler with a setting, add it to a list in routes.routeOf or routes.addVariants, in policy.go.
+//
+// # Fixed limits
+//
+// An HTTP/2 upload may buffer 1/2,048 of cache.memory, between 512 KiB and 8 MiB. All uploads of one connection may
+// buffer 1/32 of it, up to 256 MiB, unless a bucket's pool is so small that uploads may have to queue.
+//
+// After server.body_drain, each component has 5 s to close.
 package run

@@ -50,7 +50,7 @@ func startWithFeed(t *testing.T, on *bool) *Node {
 node: {name: rook, data_dir: %[1]q}
 server: {address: 127.0.0.1}
 admin: {address: 127.0.0.1}
-cache: {memory: 128MiB, disk: 1GiB}
+cache: {memory: 128MiB, disk: 1GiB, ttl: 1h}
 buckets:
   - name: all
     s3: {bucket: data, endpoint: %[2]q, %[4]s}

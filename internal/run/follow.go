@@ -4,8 +4,9 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
-	"strings"
+	"sync"
 
 	"rookery/internal/config"
 	"rookery/internal/object"
@@ -55,6 +56,7 @@ func (t *streamTarget) NewBatch(endpoint string) *s3event.Batch {
 // be called after the queues and the origins of the reload are in use.
 func startFollowing(e env, live *current, purges *purges, queues *sqs.Readers) follower {
 	target := &streamTarget{queueTarget{live: live, purges: purges}, s3event.NewSource(e.metrics, e.log)}
+	watched := new(sync.Map)
 	use := func(cfg *config.Config) {
 		var all []follow.Bucket
 		for i := range cfg.Buckets {
@@ -62,21 +64,18 @@ func startFollowing(e env, live *current, purges *purges, queues *sqs.Readers) f
 			if !b.IsFollowed() {
 				continue
 			}
-			var sources []follow.Source
-			own := queuesFor(cfg, b)
-			if own != nil && b.Name != object.Every {
-				sources = append(sources, notificationWatch{live.origin(b.Name), arnEnds(own)})
+			f := follow.Bucket{Name: b.Name, Origin: b.OriginID()}
+			switch own := queuesFor(cfg, b); {
+			case own != nil:
+				watch := notificationWatch{live.origin(b.Name), b.S3.Bucket, arnEnds(own), watched}
+				f.Sources, f.IsUnverified = []follow.Source{watch}, watch.state().isUnverified.Load
+				for _, q := range own {
+					f.Sources = append(f.Sources, sqs.Subscription{Readers: queues, Queue: q})
+				}
+			case !b.S3.IsAWS():
+				f.Sources = streamsOf(cfg, b, follow.Stream{Store: live.origin(b.Name), Purger: target})
 			}
-			for _, q := range own {
-				sources = append(sources, sqs.Subscription{Readers: queues, Queue: q})
-			}
-			if sources == nil && !b.S3.IsAWS() {
-				sources = append(sources, follow.Stream{
-					Store: live.origin(b.Name), Endpoint: b.S3.Endpoint, Purger: target,
-					HasWriters: slices.ContainsFunc(cfg.Buckets, func(b config.Bucket) bool { return b.Writes }),
-				})
-			}
-			all = append(all, follow.Bucket{Name: b.Name, Origin: b.OriginID(), Sources: sources})
+			all = append(all, f)
 		}
 		purges.follower.Use(all)
 	}
@@ -85,12 +84,29 @@ func startFollowing(e env, live *current, purges *purges, queues *sqs.Readers) f
 	return use
 }
 
+// streamsOf completes a bucket's stream, and adds one for the bucket's deletion if its prefix would hide that.
+func streamsOf(cfg *config.Config, b *config.Bucket, s follow.Stream) []follow.Source {
+	s.Endpoint = b.S3.Endpoint
+	s.HasSignedWriters = slices.ContainsFunc(cfg.Buckets, func(b config.Bucket) bool {
+		return b.Writes && b.Auth.S3.Enabled
+	})
+	if b.S3.Prefix == "" {
+		return []follow.Source{s}
+	}
+	ofBucket := s
+	ofBucket.OnlyBuckets = true
+	return []follow.Source{s, ofBucket}
+}
+
+// awsHost matches the URL of a queue at AWS, with IPv4 or with both protocols.
+var awsHost = regexp.MustCompile(`^https?://[^/]*\.(amazonaws\.|api\.aws\b|api\.amazonwebservices\.)`)
+
 // queuesFor returns the queues that get the events of a bucket's store. A queue that names no store counts for its
 // own partition if it is at AWS, and otherwise for all stores outside AWS.
 func queuesFor(cfg *config.Config, b *config.Bucket) (all []sqs.Queue) {
 	store := b.S3.Store()
 	for _, q := range queuesOf(cfg) {
-		hasStore := q.Endpoint != "" || strings.Contains(q.URL, ".amazonaws.")
+		hasStore := q.Endpoint != "" || awsHost.MatchString(q.URL)
 		isOwn := hasStore && object.StoreOf(q.Endpoint, q.Region) == store
 		isImplied := !hasStore && !object.IsAWS(store)
 		if isOwn || isImplied {

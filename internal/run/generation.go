@@ -11,6 +11,7 @@ import (
 	"rookery/internal/origin"
 	"rookery/internal/purge/follow"
 	"rookery/internal/run/access"
+	"rookery/internal/run/passedlists"
 	"rookery/internal/serve"
 	"rookery/internal/tier/redis"
 	"rookery/node"
@@ -19,15 +20,16 @@ import (
 // generation contains everything that belongs to one configuration and that a reload may
 // replace. Immutable.
 type generation struct {
-	number  uint64 // the first is 1
-	cfg     *config.Config
-	views   object.Views              // of cfg; a write needs them for each of its names
-	origins map[string]*origin.Origin // by bucket name
-	mirrors map[string]*mirror.Mirror // by bucket name
-	redis   *redis.Tier               // nil for none
-	admin   *admin.Settings
-	end     context.CancelFunc // stops what the policy has started
-	guards  *access.Guards     // nil until the first policy exists
+	number    uint64 // the first is 1
+	cfg       *config.Config
+	views     object.Views              // of cfg
+	twinViews map[string]object.Views   // views.ForTwins; a write needs them for each of its names
+	origins   map[string]*origin.Origin // by bucket name
+	mirrors   map[string]*mirror.Mirror // by bucket name
+	redis     *redis.Tier               // nil for none
+	admin     *admin.Settings
+	end       context.CancelFunc // stops what the policy has started
+	guards    *access.Guards     // nil until the first policy exists
 }
 
 // origin returns the origin of the bucket that clients know by a name; nil if a reload has removed it.
@@ -54,7 +56,7 @@ func (g *generation) tierOf(b *config.Bucket) node.Tier {
 }
 
 // nodeBuckets returns the node's settings for the buckets.
-func (g *generation) nodeBuckets(f *follow.Follower) map[string]node.Bucket {
+func (g *generation) nodeBuckets(f *follow.Follower, passed *passedlists.Buckets) map[string]node.Bucket {
 	all := make(map[string]node.Bucket, len(g.cfg.Buckets))
 	for i := range g.cfg.Buckets {
 		b := &g.cfg.Buckets[i]
@@ -63,6 +65,10 @@ func (g *generation) nodeBuckets(f *follow.Follower) map[string]node.Bucket {
 			source = m.Origin
 		}
 		freshness, rules := freshnessOf(b)
+		freshness.TTLFrom = passed.Ended(b.Name)
+		for i := range rules {
+			rules[i].TTLFrom = freshness.TTLFrom
+		}
 		freshness.MayResolvePaths = !hasLiteralNames(b, g.origins[b.Name])
 		var isFollowed func() bool
 		var observe func(*object.Info)
@@ -76,8 +82,10 @@ func (g *generation) nodeBuckets(f *follow.Follower) map[string]node.Bucket {
 			Origin: source, OriginID: b.OriginID(), Freshness: freshness,
 			Rules: rules, IsFollowed: isFollowed, Observe: observe, Retry: retryOf(&b.S3), Tier: g.tierOf(b),
 			IsSparse: !b.FillChunks, HasVariants: b.HasVariants(),
+			IsPlainHTTP: b.S3.IsPlainHTTP(), RevalidatesByGet: b.S3.WebServer || g.mirrors[b.Name] != nil,
 			TagHeaders: b.TagHeaders, StaleWithoutLease: b.StaleWithoutLease,
-			Lists: b.Lists, Parallel: b.S3.Protection.Parallel, Tiers: b.Tiers, Writes: b.WritePolicy(),
+			PassesLists: func() bool { return passed.IsPassed(b.Name) },
+			Lists:       b.Lists, Parallel: b.S3.Protection.Parallel, Tiers: b.Tiers, Writes: b.WritePolicy(),
 		}
 	}
 	return all
@@ -123,6 +131,7 @@ func newDraft(before *generation, cfg *config.Config) *draft {
 	next := generation{
 		number: before.number + 1, cfg: cfg, views: cfg.Views(), admin: adminSettings(cfg), end: func() {},
 	}
+	next.twinViews = next.views.ForTwins()
 	return &draft{before: before, next: next}
 }
 

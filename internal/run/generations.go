@@ -10,6 +10,7 @@ import (
 	"rookery/internal/config"
 	"rookery/internal/lib/wholefile"
 	"rookery/internal/purge/follow"
+	"rookery/internal/run/passedlists"
 	"rookery/internal/serve"
 	"rookery/node"
 )
@@ -30,6 +31,7 @@ type generations struct {
 	cache      *node.Node
 	core       *serve.Core
 	follower   *follow.Follower
+	passed     *passedlists.Buckets
 	wrapReader func(serve.Reader) serve.Reader // Options.WrapReader
 	// beforeAll gets a new configuration before any part uses it.
 	beforeAll follower
@@ -63,7 +65,8 @@ func (g *generations) complete(ctx context.Context, d *draft) (prepared, error) 
 	if err := g.origins.open(ctx, d); err != nil {
 		return prepared{}, err
 	}
-	buckets := g.cache.Prepare(d.next.nodeBuckets(g.follower))
+	g.passed.Narrow(d.next.cfg)
+	buckets := g.cache.Prepare(d.next.nodeBuckets(g.follower, g.passed))
 	if err := g.routes.prepare(context.Background(), d); err != nil {
 		return prepared{}, err
 	}
@@ -95,6 +98,7 @@ func (g *generations) use(p prepared) {
 	g.origins.useS3(d)
 	g.live.set(d.next)
 	g.cache.Use(p.buckets)
+	g.passed.Use(cfg)
 	g.origins.useRedis(d)
 	g.cache.Bound(maxWaitingReads(cfg.Server.MaxConcurrentRequests))
 	for _, follow := range g.beforePolicy {

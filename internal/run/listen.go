@@ -5,20 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"runtime"
 	"syscall"
 	"time"
-)
 
-const (
-	// unsentBytes limits the unsent data that the kernel buffers for each connection, in
-	// addition to the data in flight. By default Linux buffers up to 4 MiB (net.ipv4.tcp_wmem).
-	// A few hundred slow readers then used all of the kernel's memory for TCP (tcp_mem), which
-	// every connection of the machine needs. Fast readers are not slowed down: measured at 2
-	// GiB a second.
-	unsentBytes = 128 << 10
-	// notSentLowWater is Linux's TCP_NOTSENT_LOWAT, which package syscall does not define.
-	notSentLowWater = 25
+	"rookery/internal/lib/sockets"
 )
 
 // Network has ports and connections in memory, with which a node can run on a simulated clock.
@@ -92,14 +82,9 @@ func (l persistentListener) Close() error { return l.SetDeadline(time.Unix(1, 0)
 // multipath TCP, Go's default, they would not.
 func listenConfig() *net.ListenConfig {
 	lc := new(net.ListenConfig)
-	if runtime.GOOS != "linux" {
-		return lc
-	}
 	lc.SetMultipathTCP(false)
 	lc.Control = func(_, _ string, c syscall.RawConn) (err error) {
-		failed := c.Control(func(fd uintptr) {
-			err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, notSentLowWater, unsentBytes)
-		})
+		failed := c.Control(func(fd uintptr) { err = sockets.LimitUnsent(fd, sockets.UnsentBytes) })
 		if failed != nil {
 			return failed
 		}

@@ -5,16 +5,15 @@ import (
 	"net"
 	"net/http"
 	"testing"
+
+	testports "rookery/internal/testkit/ports"
 )
 
 // TestAdminPortStaysBoundUntilTheNodeHasStopped checks that the admin port is bound until the
 // disk is free, so that a script can wait for a free port. The listener accepts no connections
 // meanwhile.
 func TestAdminPortStaysBoundUntilTheNodeHasStopped(t *testing.T) {
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	ln := testports.Listen(t)
 	server, served := new(http.Server), make(chan error)
 	go func() { served <- server.Serve(persistentListener{ln.(*net.TCPListener)}) }()
 	reaches := func() bool {

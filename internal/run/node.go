@@ -63,7 +63,10 @@ func (n *Node) AwaitReady(ctx context.Context, ringMembers int) error {
 
 // Reload applies the configuration that Options.Load returns. It waits for a reload that is
 // already running. If it returns an error, nothing has changed.
-func (n *Node) Reload(ctx context.Context) error { return n.reloader.reloadInTurn(ctx, nil) }
+func (n *Node) Reload(ctx context.Context) error {
+	_, err := n.reloader.reloadOnRequest(ctx)
+	return err
+}
 
 // AutoReload is Reload for a change that no operator has asked for. While a file that the reload reads is being
 // written, it returns an error that wraps wholefile.ErrUnfinished, and the caller should try again later. That is no

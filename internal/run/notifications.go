@@ -8,9 +8,12 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/lib/pause"
+	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/internal/origin/s3client"
 	"rookery/internal/purge/follow"
@@ -19,6 +22,9 @@ import (
 
 // A notificationWatch reads the notifications every compareEvery, and waits compareFor for them.
 const compareEvery, compareFor = time.Minute, 3 * time.Second
+
+// settleTime is how long AWS takes to apply new notifications (S3 User Guide, "Enabling event notifications").
+const settleTime = 5 * time.Minute
 
 // neededEvents are the kinds of events that a followed bucket must send to its queue.
 var neededEvents = []string{
@@ -31,12 +37,30 @@ var neededEvents = []string{
 // events to it, so the watch fails while the bucket's notifications lack some.
 type notificationWatch struct {
 	at     *origin.Origin
-	queues string // from arnEnds
+	bucket string    // at S3
+	queues string    // from arnEnds
+	states *sync.Map // has a *watchState for each bucket and its queues
+}
+
+// watchState is what a node has learned about a bucket's notifications. It outlasts subscriptions.
+type watchState struct {
+	isUnverified atomic.Bool
+	wereWrong    atomic.Bool
+	rightSince   atomic.Pointer[time.Time] // nil until the notifications are found right, and while they are wrong
+}
+
+func (w notificationWatch) state() *watchState {
+	s, _ := w.states.LoadOrStore(w.bucket+w.queues, new(watchState))
+	return s.(*watchState)
 }
 
 // Subscribe implements follow.Source. If S3 fails later, the last comparison stands.
+//
+// Notifications that were wrong count only settleTime after their mend. Those that are right at the first comparison
+// may be just as new, so the subscription has a gap once they have settled.
 func (w notificationWatch) Subscribe(ctx context.Context, caughtUp func(time.Time)) error {
-	err := w.compare(ctx)
+	s, err := w.state(), w.compare(ctx)
+	wasSettling := false
 	for compared := time.Now(); err == nil; err = pause.For(ctx, time.Second) {
 		if time.Since(compared) >= compareEvery {
 			compared = time.Now()
@@ -44,25 +68,63 @@ func (w notificationWatch) Subscribe(ctx context.Context, caughtUp func(time.Tim
 				return err
 			}
 		}
+		since := s.rightSince.Load()
+		isSettling := since != nil && time.Since(*since) < settleTime
+		switch {
+		case isSettling && s.wereWrong.Load():
+			return follow.ErrSettling
+		case wasSettling && !isSettling:
+			return follow.ErrStarting
+		}
+		wasSettling = isSettling
 		caughtUp(time.Now())
 	}
 	return err
 }
 
-// compare returns follow.ErrRefused if the notifications lack events, and another error if S3 fails. Notifications
-// that go to a relay, or that the store does not show to the node, count as right.
+// compare returns follow.ErrRefused if the events cannot arrive, and another error if S3 fails. Notifications that go
+// to a relay, or that the node may not read, stay unverified.
 func (w notificationWatch) compare(ctx context.Context) error {
+	s := w.state()
+	if why := whyEventless(w.bucket); why != "" {
+		return fmt.Errorf("%w: %s", follow.ErrRefused, why)
+	}
+	if w.bucket == object.Every {
+		s.isUnverified.Store(true)
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, compareFor)
 	defer cancel()
 	n, err := w.at.Notifications(ctx)
-	if err != nil && !isFinal(err) {
+	isKnownWrong := s.wereWrong.Load() && s.rightSince.Load() == nil
+	switch missing := missingEvents(n, w.queues); {
+	case statusOf(err) == http.StatusForbidden && !isKnownWrong, err == nil && n.IsRelayed && len(missing) > 0:
+		s.isUnverified.Store(true)
+	case lacksNotifications(err):
+		return fmt.Errorf("%w: the bucket has no notifications: %w", follow.ErrRefused, err)
+	case err != nil:
 		return fmt.Errorf("read the bucket's notifications: %w", err)
-	}
-	if missing := missingEvents(n, w.queues); err == nil && !n.IsRelayed && len(missing) > 0 {
+	case len(missing) > 0:
+		s.wereWrong.Store(true)
+		s.rightSince.Store(nil)
 		return fmt.Errorf("%w: the bucket's notifications to the queue lack %s",
 			follow.ErrRefused, strings.Join(missing, " "))
+	default:
+		s.isUnverified.Store(false)
+		s.rightSince.CompareAndSwap(nil, new(time.Now()))
 	}
 	return nil
+}
+
+// whyEventless returns why the name of a bucket at S3 rules out events that purge it, or "".
+func whyEventless(bucket string) string {
+	switch {
+	case object.IsDirectoryName(bucket):
+		return "a directory bucket has no events"
+	case strings.HasSuffix(bucket, "-s3alias"), strings.HasSuffix(bucket, "--ol-s3"):
+		return "the events of an access point name the bucket behind it"
+	}
+	return ""
 }
 
 // statusError is an error of the SDK. Its status is 0 if there was no response.
@@ -71,18 +133,18 @@ type statusError interface {
 	HTTPStatusCode() int
 }
 
-// isFinal reports whether the SDK's error comes from a response that another attempt would get too.
-func isFinal(err error) bool {
-	response, ok := errors.AsType[statusError](err)
-	if !ok {
-		return false
+// statusOf returns the status of the response behind an error of the SDK, or 0.
+func statusOf(err error) int {
+	if response, ok := errors.AsType[statusError](err); ok {
+		return response.HTTPStatusCode()
 	}
-	switch status := response.HTTPStatusCode(); status {
-	case 0, http.StatusTooManyRequests:
-		return false
-	default:
-		return status < http.StatusInternalServerError || status == http.StatusNotImplemented
-	}
+	return 0
+}
+
+// lacksNotifications reports whether the error of reading a bucket's notifications says that there can be none.
+func lacksNotifications(err error) bool {
+	lacking := []int{http.StatusNotFound, http.StatusMethodNotAllowed, http.StatusNotImplemented}
+	return slices.Contains(lacking, statusOf(err))
 }
 
 // arnEnds returns the ends of the queues' ARNs, with the region, the account and the name. Blanks separate them.

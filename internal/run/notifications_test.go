@@ -39,11 +39,11 @@ func (s *twoStores) load() (*config.Config, []config.Warning, error) {
 node: {name: rook, data_dir: %[1]q}
 server: {address: 127.0.0.1}
 admin: {address: 127.0.0.1, token: %[2]s}
-cache: {memory: 128MiB, disk: 1GiB}
+cache: {memory: 128MiB, disk: 1GiB, ttl: 1h}
 events: {%[3]s}
 buckets:
-  - {name: open, s3: {bucket: data, prefix: %[4]s, endpoint: %[5]q, anonymous: true}, %[6]s}
-  - {name: closed, s3: {bucket: data, endpoint: %[7]q, anonymous: true}}
+  - {name: open, s3: {bucket: data, prefix: %[4]s, endpoint: %[5]q, anonymous: true}, auth: {enabled: false}, %[6]s}
+  - {name: closed, s3: {bucket: data, endpoint: %[7]q, anonymous: true}, auth: {enabled: false}}
 `, s.dir, feedSecret, s.events, s.prefix, s.near, s.open, s.far), func(string) (string, bool) { return "", false })
 	if err == nil {
 		cfg.Server.Port, cfg.Admin.Port = 0, 0
@@ -182,6 +182,7 @@ func TestNamesThatEveryBucketHidesHaveNoEvents(t *testing.T) {
 	cfg, _, err := config.Parse("test", []byte(`
 node: {name: rook, data_dir: /data}
 server: {trusted_proxies: []}
+cache: {ttl: 1h}
 buckets: [{name: "*", events: true, auth: {enabled: false}}, {name: payroll, s3: {bucket: acme-hr},
      auth: {enabled: false}, ip_filter: {allowlist: [10.0.0.0/8]}}]`),
 		func(string) (string, bool) { return "", false })

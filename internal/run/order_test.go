@@ -23,10 +23,10 @@ node: {name: rook-0, data_dir: DIR/data}
 server: {address: 127.0.0.1, tls: {CERTIFICATE, client_ca: DIR/clients.crt}}
 admin: {address: 127.0.0.1, tls: {cert: DIR/node.crt, key: DIR/node.key}}
 cluster: {gossip_key_file: DIR/gossip, expect: 2, peer_tls: {cert: DIR/node.crt, key: DIR/node.key, ca: DIR/nodes.crt}}
-cache: {memory: 128MiB, disk: 1GiB}
+cache: {memory: 128MiB, disk: 1GiB, ttl: 1h}
 audit_log: {enabled: true, outputs: [s3], s3_export: {bucket: audit, endpoint: "URL", access_key: NODE, secret_key: secret}}
 observability: {tracing: {enabled: true, endpoint: "URL"}}
-buckets: [{name: data, s3: {bucket: data, endpoint: "URL", anonymous: true}}]
+buckets: [{name: data, s3: {bucket: data, endpoint: "URL", anonymous: true}, auth: {enabled: false}}]
 `
 
 // closingOrder has the steps of the shutdown of a drained node, from first to last.
@@ -39,7 +39,7 @@ var closingOrder = []string{
 	"subscriptions to events",
 	"queues",
 	"membership in the ring",
-	"watch of sick nodes", "watch of refused writes",
+	"sample of followed buckets", "watch of sick nodes", "watch of refused writes",
 	"readers of events",
 	"streams",
 	"listener for clients",

@@ -200,8 +200,16 @@ func (o *origins) resizeGrowth(cfg *config.Config) {
 	o.pools.Resize(files.reads, files.writes)
 }
 
-// show adds the origins that a draft has opened to the metrics, and starts the checks of their buckets.
+// show tells a draft's origins which names may fail over. It adds the new ones to the metrics, and starts the checks of
+// their buckets.
 func (o *origins) show(d *draft) {
+	for i := range d.next.cfg.Buckets {
+		b := &d.next.cfg.Buckets[i]
+		d.next.origins[b.Name].UseFailover(origin.Failover{
+			Names: func(name string) bool { return b.FreshnessOf(name).FailsOver() },
+			Lists: !b.HasPolicy(func(f *object.Freshness) bool { return !f.FailsOver() }),
+		})
+	}
 	for _, at := range d.opened {
 		at.Show()
 		if o.checks != nil {

@@ -105,6 +105,7 @@ func serverPolicy(cfg *config.Config) serve.Policy {
 	return serve.Policy{
 		Domain: cfg.Server.Domain, AllowedHosts: cfg.Server.AllowedHosts, Probes: cfg.Server.Probes,
 		MaxRequests: cfg.Server.MaxConcurrentRequests, NoAccessLog: !cfg.Log.Access,
+		OnlyLocal:      cfg.Server.IsOnlyLocal(),
 		AccessFilter:   accessFilter(&cfg.Log.Filter),
 		TrustedProxies: auth.NewNetworks(cfg.Server.TrustedProxies),
 		Addresses:      auth.NewAddresses(cfg.Server.IPFilter.Allow, cfg.Server.IPFilter.Block),
@@ -122,20 +123,20 @@ func (rs *routes) routeOf(b *config.Bucket, allowed access.Bucket, views object.
 		Bucket: b.Name, PathPrefix: b.PathPrefix, Region: b.S3.Region, Guard: allowed.Guard,
 		BearerChallenge: b.Auth.BearerChallenge, AnonymousLists: b.AnonymousLists, TrustsCDN: b.TrustCDN,
 		ClientCacheControl: b.ClientCacheControl, NoAnonymousVersions: !b.AnonymousVersions,
+		NoTokenVersions: !b.TokenVersions && !b.AnonymousVersions, TrustsPublic: b.TrustPublic || b.TrustCDN,
 		S3Access:    rs.s3Access(b, allowed, views),
 		OwnedBy:     rs.live.isOwnedBy,
 		CORSOfS3:    rs.live.corsOfS3(b),
 		Buckets:     rs.live.bucketsOfS3(b),
+		HasBucket:   rs.live.existsAtS3(b),
 		Hidden:      hidden,
 		AuditReads:  b.AuditReads,
 		MaxRequests: b.MaxConcurrentRequests, Rates: rates(&b.RateLimits), CORS: corsOf(b.CORS),
 		PrefixOnly: !b.NameInPath, Writes: b.Writes, NoDisk: b.Tiers.NoDisk,
 		Passthrough: serve.Passthrough(b.Passthrough), Uploads: serve.UploadLimits(b.Uploads),
 		IndexDocument: b.IndexDocument, ErrorDocument: b.ErrorDocument, PlusIsSpace: b.PlusIsSpace,
-		WebServer: b.S3.WebServer,
-	}
-	if b.MayLackLifetime() {
-		r.LacksLifetime = b.LacksLifetime
+		WebServer: b.S3.WebServer, Freshness: b.Freshness, Rules: b.Rules,
+		HasStrongNames: b.HasPolicy((*object.Freshness).IsStronglyConsistent),
 	}
 	rs.addGraphQL(&r, b)
 	addMirror(&r, b.HuggingFace)

@@ -85,10 +85,10 @@ func (p *prefetching) Done(e *serve.Event) {
 	if !isWanted || !isPlainDownload(e) {
 		return
 	}
-	b, info := p.settingsOf(e.Bucket), &object.Info{Size: e.Size, Header: *e.Header, Validated: e.Started}
-	if b != nil && p.hasLifetime(b, e.Key.Name, info) && p.purges.Leased(e.Started) {
+	b, info := p.settingsOf(e.Bucket), object.Info{Size: e.Size, Header: *e.Header, Validated: e.Started}
+	if b != nil && p.hasLifetime(b, e.Key.Name, &info) && p.purges.Leased(e.Started) {
 		p.all.Report(&prefetch.Read{
-			Key: e.Key, Info: info, Offset: e.Offset, Length: e.Sent,
+			Key: e.Key, Info: new(info), Offset: e.Offset, Length: e.Sent,
 			Outcome: e.Outcome, Collapsed: e.Collapsed, Client: e.ClientName(),
 		})
 	}
@@ -99,8 +99,7 @@ func (p *prefetching) Done(e *serve.Event) {
 func isPlainDownload(e *serve.Event) bool {
 	isCurrent := !e.IsDocument && e.Key.Version == "" && e.Key.Part == 0 && e.Variant == 0
 	hasBytes := e.Status <= http.StatusPartialContent && e.Sent > 0
-	needsS3 := e.Requested || e.IsConfirmed
-	return e.Kind == s3api.GetObject && isCurrent && hasBytes && e.Outcome != object.Bypass && !needsS3
+	return e.Kind == s3api.GetObject && isCurrent && hasBytes && e.Outcome != object.Bypass && !e.Requested
 }
 
 func (p *prefetching) listed(l *object.Listing) {

@@ -36,6 +36,8 @@ type reloader struct {
 	last         atomic.Int64 // the last success, in seconds since 1970
 	ended        atomic.Pointer[admin.LastReload]
 	refused      atomic.Pointer[string] // the reason for refusing the last one, for /health; nil if it succeeded
+	// onlyRestartWaits is true if the last refused one has applied all keys that need no restart.
+	onlyRestartWaits atomic.Bool
 	// missing are the files with secrets because of which the last one was refused.
 	missing atomic.Pointer[config.SecretFiles]
 }
@@ -59,7 +61,11 @@ func newReloader(e env, live *current) *reloader {
 	})
 	e.metrics.NewGauge("rookery_admin_token_files_unusable", func() float64 {
 		a := &live.config().Admin
-		return float64(len(a.Tokens) - len(a.TokensWith(config.TokenFileGood)))
+		unusable := len(a.Tokens) - len(a.TokensWith(config.TokenFileGood))
+		if a.TokenFile != "" && a.Token == "" {
+			unusable++
+		}
+		return float64(unusable)
 	})
 	return r
 }
@@ -75,34 +81,20 @@ func (r *reloader) start(e env, g *generations) {
 	r.followSecrets(e)
 }
 
-// withPermit calls do when no other reload is running.
-func (r *reloader) withPermit(ctx context.Context, do func() error) error {
+// reloadInTurn waits for a running reload, and then reloads.
+func (r *reloader) reloadInTurn(ctx context.Context, noted wholefile.Versions) (admin.Reloaded, error) {
 	select {
 	case <-r.permit:
 	case <-ctx.Done():
-		return ctx.Err()
+		return admin.Reloaded{}, ctx.Err()
 	}
 	defer func() { r.permit <- struct{}{} }()
-	return do()
+	return r.reload(ctx, noted)
 }
 
-// reloadInTurn waits for a running reload, and then reloads.
-func (r *reloader) reloadInTurn(ctx context.Context, noted wholefile.Versions) error {
-	return r.withPermit(ctx, func() error {
-		_, err := r.reload(ctx, noted)
-		return err
-	})
-}
-
-// tryReload reloads, or returns admin.ErrReloading if another reload is running.
-func (r *reloader) tryReload(ctx context.Context) (admin.Reloaded, error) {
-	select {
-	case <-r.permit:
-	default:
-		return admin.Reloaded{}, admin.ErrReloading
-	}
-	defer func() { r.permit <- struct{}{} }()
-	return r.reload(ctx, nil)
+// reloadOnRequest is for an operator's reload, which does not wait for files that are being written.
+func (r *reloader) reloadOnRequest(ctx context.Context) (admin.Reloaded, error) {
+	return r.reloadInTurn(ctx, nil)
 }
 
 // reload applies the configuration and records the result, unless one of the noted files is being written.
@@ -135,14 +127,15 @@ func (r *reloader) applyConfig(ctx context.Context, noted wholefile.Versions) (c
 	if r.load == nil {
 		return nil, errNoFile
 	}
-	cfg, warnings, err := r.load()
+	cfg, warnings, err := r.live.config().DespiteMissing(r.load())
 	if err = cmp.Or(noted.Check(), err); err != nil {
 		return nil, err
 	}
 	cfg.Admin.KeepTokens(&r.live.config().Admin)
 	changed, fixed := config.Compare(r.live.config(), cfg)
 	if len(fixed) > 0 {
-		return nil, errors.Join(r.revoke(ctx, cfg, noted), restartError(fixed))
+		isRestApplied, err := r.applyUntilRestart(ctx, cfg, noted)
+		return nil, errors.Join(err, restartError{keys: fixed, isRestApplied: isRestApplied})
 	}
 	next, err := r.generations.prepare(ctx, cfg, noted)
 	if err != nil {
@@ -153,39 +146,65 @@ func (r *reloader) applyConfig(ctx context.Context, noted wholefile.Versions) (c
 	return changed, nil
 }
 
-// revoke ends the rights that are gone from a configuration that needs a restart. The caller holds the permit.
-func (r *reloader) revoke(ctx context.Context, waiting *config.Config, noted wholefile.Versions) error {
+// applyUntilRestart applies the reloadable keys of a configuration that needs a restart, and reports whether it has.
+// If that is unsafe or fails, it only ends the rights that are gone from it. The caller holds the permit.
+func (r *reloader) applyUntilRestart(
+	ctx context.Context, waiting *config.Config, noted wholefile.Versions,
+) (applied bool, err error) {
 	running := r.live.config()
-	cfg := running.RevokedBy(waiting)
-	changed, _ := config.Compare(running, cfg)
+	if cfg := running.UntilRestart(waiting); cfg != nil {
+		if err = r.usePart(ctx, cfg, noted, "the keys that need no restart are in use"); err == nil {
+			return true, nil
+		}
+	}
+	const revoked = "removed credentials are revoked before the restart"
+	return false, errors.Join(err, r.usePart(ctx, running.RevokedBy(waiting), noted, revoked))
+}
+
+// usePart puts cfg into use and logs the message, unless cfg equals the running configuration.
+func (r *reloader) usePart(ctx context.Context, cfg *config.Config, noted wholefile.Versions, message string) error {
+	changed, _ := config.Compare(r.live.config(), cfg)
 	if len(changed) == 0 {
 		return nil
 	}
 	next, err := r.generations.prepare(ctx, cfg, noted)
 	if err != nil {
-		return fmt.Errorf("revoke the removed credentials: %w", err)
+		return fmt.Errorf("apply changes before the restart: %w", err)
 	}
 	r.generations.use(next)
-	r.log.Info("removed credentials are revoked before the restart", "changed", changed)
+	r.log.Info(message, "changed", changed)
 	return nil
 }
 
 // recordRefusal reports a refused configuration in the log and in /health.
 func (r *reloader) recordRefusal(err error) {
 	why, at := whyRefused(err)
+	restart, _ := errors.AsType[restartError](err)
+	r.onlyRestartWaits.Store(restart.isRestApplied)
 	r.refused.Store(&why)
 	fields := []any{"generation", r.live.get().number, "err", err}
 	if at != "" {
 		fields = append(fields, "at", at)
 	}
+	if restart.isRestApplied {
+		r.log.Error("the configuration needs a restart", fields...)
+		return
+	}
 	r.log.Error("configuration refused, the previous one stays in use", fields...)
 }
 
 // restartError lists the keys that a reload cannot change.
-type restartError []string
+type restartError struct {
+	keys          []string
+	isRestApplied bool // all other keys are in use
+}
 
 func (e restartError) Error() string {
-	return fmt.Sprintf("a reload cannot change %s: restart the node, or restore the old values", strings.Join(e, ", "))
+	text := "a reload cannot change " + strings.Join(e.keys, ", ") + ": restart the node, or restore the old values"
+	if e.isRestApplied {
+		text += "; all other changes are in use"
+	}
+	return text
 }
 
 // whyRefused summarizes an error, and returns its position in the file if it has one. Everyone who
@@ -195,8 +214,8 @@ func whyRefused(err error) (why, at string) {
 		at = fmt.Sprintf("%s:%d:%d", wrong.File, wrong.Line, wrong.Column)
 		return "see " + at, at
 	}
-	if fixed := restartError(nil); errors.As(err, &fixed) {
-		return strings.Join(fixed, ", ") + ": can only be changed by a restart", ""
+	if restart, ok := errors.AsType[restartError](err); ok {
+		return strings.Join(restart.keys, ", ") + ": can only be changed by a restart", ""
 	}
 	return "see the log", ""
 }

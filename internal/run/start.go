@@ -19,7 +19,9 @@ import (
 	"rookery/internal/peer/cuts"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/prewarm"
+	"rookery/internal/run/passedlists"
 	"rookery/internal/run/reserves"
+	"rookery/internal/run/sample"
 	"rookery/internal/run/status"
 	"rookery/internal/serve"
 	"rookery/internal/serve/observe"
@@ -137,6 +139,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	identity.dial = e.dial()
 	membership := newMembership(e, members, identity, purges)
 	purges.follower = newFollower(e, purges, membership.mesh)
+	purges.follower.KeepFallbacks(note{disk, "fallbacks"})
 	telemetry := newTelemetry(e, live, membership, outputs, forecast, purges)
 	ledger := keepLedger(e, status.SavingsLedger, telemetry.ledger, disk, membership.mesh)
 	clientLedger := keepLedger(e, status.ClientLedger, telemetry.clients, disk, membership.mesh)
@@ -154,7 +157,8 @@ func start(ctx context.Context, e env) (*Node, error) {
 	}
 	others := membership.connect(e, telemetry, newSickNodes(e, live, membership))
 	unseen := newUnseenWriters(e, live, purges, telemetry.ledger)
-	if cache, err = openCache(e, live, disk, purges, others, cacheWatchers{unseen, prefetching}); err != nil {
+	passed := passedlists.Open(note{disk, "lists"}, e.cfg, e.log)
+	if cache, err = openCache(e, live, disk, purges, others, cacheWatchers{unseen, prefetching, passed}); err != nil {
 		return nil, err
 	}
 	startMirrors(e, origins.mirrors, cache)
@@ -190,6 +194,7 @@ func start(ctx context.Context, e env) (*Node, error) {
 	if err := membership.join(ctx, e, cache, gate, outputs.tracer); err != nil {
 		return nil, err
 	}
+	passed.Join(membership.cluster)
 	feed := openFeed(ctx, e, purges, disk)
 	if err := purges.join(ctx, e, councilParts{disk, membership.cluster, identity, feed, live}); err != nil {
 		return nil, err
@@ -221,9 +226,10 @@ func start(ctx context.Context, e env) (*Node, error) {
 	}
 	first.policy.Reader = readerOf(cache.Buckets(), &first.next, e.options.WrapReader)
 	first.policy.Filler = cache.Buckets()
+	sampler := sample.New(cache, sampledBuckets{unseen})
 	core, err := newCore(e, first.policy, coreParts{
 		cache: cache, writer: writer, gate: gate, telemetry: telemetry, facade: facade, isReady: isReady,
-		prefetching: prefetching, cuts: cutDownloads,
+		prefetching: prefetching, cuts: cutDownloads, sampler: sampler,
 	})
 	if err != nil {
 		return nil, err
@@ -238,13 +244,14 @@ func start(ctx context.Context, e env) (*Node, error) {
 	// Work in the background.
 	e.life.goUntilClose("watch of refused writes", withdrawal.Run)
 	e.life.goUntilClose("watch of sick nodes", others.sick.Run)
+	e.life.goUntilClose("sample of followed buckets", sampler.Run)
 	becomeReady(e, ports, readiness{membership, purges, certificate, views.council.NoLeaseReason})
 	queues := openQueues(e, live, purges, warmer)
 	following := startFollowing(e, live, purges, queues)
 	certificate.renew(e.life)
 	reloader.start(e, &generations{
 		live: live, origins: origins, routes: routes, cache: cache, core: core, wrapReader: e.options.WrapReader,
-		follower:     purges.follower,
+		follower: purges.follower, passed: passed,
 		beforeAll:    exclusiveFollower(purges.exclusive),
 		beforePolicy: []follower{membership.follow, workers.follow, feedFollower(feed), reserved.Follow, unseen.follow},
 		afterPolicy:  []follower{queuesFollower(queues), following, clients.follow, levelFollower(e.options.Level)},

@@ -44,12 +44,12 @@ func (u *unseenWriters) counter(b *config.Bucket) *metrics.Counter {
 }
 
 // changed implements node.Options.Changed.
-func (u *unseenWriters) changed(key object.Key, old object.Version, isDeleted bool) {
+func (u *unseenWriters) changed(key object.Key, old object.Version) {
 	b := u.live.config().Bucket(key.Bucket)
 	if b == nil || !b.WritePolicy().IsWatched || u.mayLackPurge(key) {
 		return
 	}
-	if b.IsFollowed() && !isDeleted { // lifecycle rules may delete an object long before its event
+	if b.IsFollowed() {
 		u.purges.follower.Changed(b.Name, key, old, b.S3.Timeout)
 	}
 	key, seen := key.Clone(), u.purges.state.PurgeIndex()

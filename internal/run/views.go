@@ -64,7 +64,8 @@ func newViews(e env, s viewSources) *views {
 		Council: v.council, Current: current, Progress: e.life.progress, Ordered: s.ordered,
 		PeerCertificate: s.membership.identity.certs, Isolated: s.membership.isIsolated,
 		RefusedConfig: s.reloader.refused.Load, RefusedSecrets: s.reloader.secrets.Refused,
-		RefusesForLease: s.refusals.forLease, RefusesForDisk: s.refusals.forDisk,
+		OnlyRestartWaits: s.reloader.onlyRestartWaits.Load,
+		RefusesForLease:  s.refusals.forLease, RefusesForDisk: s.refusals.forDisk,
 		IsWithdrawn: s.withdrawal.IsWithdrawn, Unseen: s.unseen.last.Load, Following: s.purges.follower.Status,
 		SlowNodes: s.sick.Slow, SlowPaths: s.sick.SlowPaths,
 	}
@@ -84,7 +85,7 @@ func newViews(e env, s viewSources) *views {
 	v.sightings = &status.SightingsKeeper{
 		Sightings: seen, Store: s.disk, Mesh: others, Forget: s.membership.forget, Log: e.log,
 	}
-	v.explainer = &status.Explainer{Node: s.cache, Nodes: v.nodes, Store: s.disk, Current: current}
+	v.explainer = &status.Explainer{Node: s.cache, Nodes: v.nodes, Copies: v.copies, Store: s.disk, Current: current}
 	v.purges = &status.PurgeHistory{Mesh: others, Store: s.disk, Log: e.log}
 	v.savings = &status.Savings{
 		Name: status.SavingsLedger, Mesh: others, Ledger: t.ledger, Prices: s.live.prices, Sightings: seen,
@@ -151,13 +152,14 @@ func (v *views) adminOptions(e env, s adminSources) admin.Options {
 		Cluster: clusterView, Nodes: v.nodes.All, Owners: s.cache.Owners, LeaseEnd: s.purges.state.LeaseEnd,
 		Stats: v.cache.Stats, Held: v.cache.Held, Copies: v.copies.Of, Hottest: v.hottest.Lists,
 		Explain: v.explainer.Explain, Tail: v.tail.Poll, Clients: v.clients.Sum, Find: s.find,
+		HasBucket: s.live.existsAtS3(&config.Bucket{Name: object.Every}), Stopped: v.nodes.Stopped,
 		Folder: func(ctx context.Context, q admin.FolderQuery) (admin.Folder, error) {
 			return folder(ctx, s.cache, q)
 		},
 		RecentTraffic: v.traffic.Recent, PurgeLog: v.purges, Savings: v.savings.Sum, Forecasts: v.forecasts.Sum,
 		AdviceSettings: s.telemetry.adviceSettings, Expect: v.council.Expect,
 		Council: s.purges.council, Prewarm: prewarm.Anywhere{Zones: s.prewarm},
-		Reload: s.reloader.tryReload, Drain: e.options.Drain,
+		Reload: s.reloader.reloadOnRequest, Drain: e.options.Drain,
 		Log: e.log, Metrics: e.metrics, Audit: s.telemetry.outputs.audit,
 	}
 }

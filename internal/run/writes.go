@@ -69,7 +69,10 @@ func writeEvents(live *current) *writes.Events {
 			}
 			return 0
 		},
-		SameS3: func(written, twin string) bool { return live.config().SameS3(written, twin) },
+		SameS3: func(written, twin string) bool {
+			g := live.get()
+			return g.cfg.SameS3(g.views, written, twin)
+		},
 	}
 }
 

@@ -1,6 +1,7 @@
 package s3api
 
 import (
+	"cmp"
 	"context"
 	"encoding/xml"
 	"errors"
@@ -65,18 +66,17 @@ var errorTable = []struct {
 // ErrorOf returns the answer for err. ctx is the client's: if the client has left, its answer is
 // errClientGone.
 func ErrorOf(ctx context.Context, err error) *Error {
-	var own *Error
-	var origin *object.OriginError
-	var derive *object.DeriveError
-	switch {
-	case errors.As(err, &own):
+	if own, ok := errors.AsType[*Error](err); ok {
 		return own
-	case errors.Is(ctx.Err(), context.Canceled), errors.Is(err, object.ErrClientLeft):
+	}
+	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(err, object.ErrClientLeft) {
 		return errClientGone
-	case errors.As(err, &derive):
+	}
+	if derive, ok := errors.AsType[*object.DeriveError](err); ok {
 		retryAfter := int((derive.RetryAfter + time.Second - 1) / time.Second)
 		return &Error{Status: derive.Status, Code: derive.Code, Message: derive.Message, RetryAfter: retryAfter}
-	case errors.As(err, &origin):
+	}
+	if origin, ok := errors.AsType[*object.OriginError](err); ok {
 		return ErrorOfOrigin(origin)
 	}
 	for _, row := range errorTable {
@@ -91,17 +91,7 @@ func ErrorOf(ctx context.Context, err error) *Error {
 // or 504 with the node's own message.
 func ErrorOfOrigin(e *object.OriginError) *Error {
 	if e.Status >= 400 && e.Status < 500 {
-		p := &Error{Status: e.Status, Code: e.Code, Message: e.Message, RetryAfter: e.RetryAfter}
-		if p.Code == "" {
-			p.Code = codeOfStatus(e.Status)
-		}
-		// S3's message may contain the node's own identity and its bucket: "User: arn:aws:… is not
-		// authorized to perform: s3:ListBucket on resource: …".
-		if p.Message == "" || p.Code == "AccessDenied" || strings.Contains(p.Message, "arn:") {
-			p.Message = messageOf(p.Code, e.Status)
-		}
-		p.Header = markerFields(e)
-		return p
+		return errorOf4xx(e)
 	}
 	switch e.Status {
 	case http.StatusNotImplemented:
@@ -119,6 +109,24 @@ func ErrorOfOrigin(e *object.OriginError) *Error {
 		return &Error{Status: 504, Code: "ServiceUnavailable", Message: "The origin did not answer in time."}
 	}
 	return &Error{Status: 502, Code: "InternalError", Message: "The origin failed."}
+}
+
+// errNoSuchKey is the usual 404. It is shared, because clients may request absent objects as often as present ones.
+var errNoSuchKey = &Error{Status: http.StatusNotFound, Code: "NoSuchKey", Message: "The specified key does not exist."}
+
+// errorOf4xx returns the response for a request that the origin has refused.
+func errorOf4xx(e *object.OriginError) *Error {
+	code, message := cmp.Or(e.Code, codeOfStatus(e.Status)), e.Message
+	// S3's message may contain the node's own identity and its bucket: "User: arn:aws:… is not
+	// authorized to perform: s3:ListBucket on resource: …".
+	if message == "" || code == "AccessDenied" || strings.Contains(message, "arn:") {
+		message = messageOf(code, e.Status)
+	}
+	isNoSuchKey := e.Status == errNoSuchKey.Status && code == errNoSuchKey.Code && message == errNoSuchKey.Message
+	if isNoSuchKey && !e.DeleteMarker && e.RetryAfter == 0 {
+		return errNoSuchKey
+	}
+	return &Error{Status: e.Status, Code: code, Message: message, RetryAfter: e.RetryAfter, Header: markerFields(e)}
 }
 
 // RefusedByS3 returns the answer for a write that S3 has refused, or a request that was passed on. S3's message and
@@ -180,7 +188,7 @@ func codeOfStatus(status int) string {
 func messageOf(code string, status int) string {
 	switch code {
 	case "NoSuchKey":
-		return "The specified key does not exist."
+		return errNoSuchKey.Message
 	case "AccessDenied":
 		return "Access Denied"
 	}
@@ -198,16 +206,27 @@ func Unsatisfiable(rangeHeader string, size int64) *Error {
 
 // Document returns the error as S3's XML.
 func (e *Error) Document(resource, requestID string) string {
-	var b strings.Builder
-	b.WriteString(xml.Header + "<Error>")
-	elements := append([]object.Field{{Name: "Code", Value: e.Code}, {Name: "Message", Value: e.Message}}, e.Details...)
-	elements = append(elements,
-		object.Field{Name: "Resource", Value: resource}, object.Field{Name: "RequestId", Value: requestID})
-	for _, f := range elements {
-		b.WriteString("<" + f.Name + ">")
-		_ = xml.EscapeText(&b, []byte(f.Value)) // a strings.Builder does not fail
-		b.WriteString("</" + f.Name + ">")
+	var room [512]byte // for a usual document, so that only the result is allocated
+	b := append(room[:0], xml.Header+"<Error>"...)
+	b = appendElement(appendElement(b, "Code", e.Code), "Message", e.Message)
+	for _, f := range e.Details {
+		b = appendElement(b, f.Name, f.Value)
 	}
-	b.WriteString(e.DetailsXML + "</Error>")
-	return b.String()
+	b = appendElement(appendElement(b, "Resource", resource), "RequestId", requestID)
+	return string(append(append(b, e.DetailsXML...), "</Error>"...))
+}
+
+// appendElement appends an XML element with a text.
+func appendElement(dst []byte, name, text string) []byte {
+	if strings.ContainsFunc(text, mayNeedEscape) {
+		var escaped strings.Builder
+		_ = xml.EscapeText(&escaped, []byte(text)) // a strings.Builder does not fail
+		text = escaped.String()
+	}
+	dst = append(append(append(dst, '<'), name...), '>')
+	return append(append(append(append(dst, text...), "</"...), name...), '>')
+}
+
+func mayNeedEscape(c rune) bool {
+	return c < ' ' || c > '~' || c == '<' || c == '>' || c == '&' || c == '"' || c == '\''
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"rookery/internal/object"
@@ -74,5 +75,18 @@ func TestProblemDocument(t *testing.T) {
 	}
 	if got.Code != "NoSuchKey" || got.Message != p.Message || got.Resource != "/b/<k>\uFFFD" || got.RequestId != "id-1" {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestElementsAreEscapedAsByTheStandardLibrary(t *testing.T) {
+	for c := range 0x300 {
+		for _, text := range []string{"a" + string(rune(c)), string([]byte{byte(c), 'a'})} {
+			var escaped strings.Builder
+			_ = xml.EscapeText(&escaped, []byte(text))
+			got, want := (&Error{Code: text}).Document("", ""), "<Code>"+escaped.String()+"</Code>"
+			if !strings.Contains(got, want) {
+				t.Errorf("got %q, want it to contain %q", got, want)
+			}
+		}
 	}
 }

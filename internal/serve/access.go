@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -20,6 +21,7 @@ type Access struct {
 	unchecked *UncheckedReader
 
 	authRequest auth.Request // the last request that the guard authorised or refused
+	namesGuard  *auth.Guard  // decides about DeleteObjects and each of its names; nil for other requests
 	grant       grant
 	isTrial     bool // no client has sent the request, so a refusal is not recorded
 }
@@ -87,10 +89,10 @@ func (a *Access) admitAddress(ctx context.Context) error {
 }
 
 // authorizer is the handler that lets the bucket's guard decide about a read.
-type authorizer struct{ next Handler }
+type authorizer struct{}
 
-// Serve calls next after the client is authorised and the whole request is understood.
-func (h authorizer) Serve(ctx context.Context, x *Exchange) error {
+// Serve calls Read after the client is authorised and the whole request is understood.
+func (authorizer) Serve(ctx context.Context, x *Exchange) error {
 	if x.Op.Kind.IsForS3() { // no handler has passed it on, so Read will refuse it
 		x.Op.Right = s3api.Right{Action: auth.Buckets}
 		if x.Op.Name != "" {
@@ -109,7 +111,7 @@ func (h authorizer) Serve(ctx context.Context, x *Exchange) error {
 	if err := x.Request.refuseUnsupported(ctx, x.Bucket); err != nil {
 		return err
 	}
-	return h.next.Serve(ctx, x)
+	return Read(ctx, x)
 }
 
 // Authorize calls the bucket's guard for the operation's right, and then counts the request against the limits of the
@@ -153,9 +155,12 @@ func (a *Access) callGuard(ctx context.Context, op *s3api.Operation, form auth.F
 	a.authRequest = a.request.ForGuard(b, op.Right)
 	a.authRequest.Operation = op
 	a.authRequest.NamesFollow, a.authRequest.Form = op.Kind == s3api.DeleteObjects, form
-	who, err := b.Guard.Authorize(ctx, &a.authRequest)
-	if err == nil && who.Anonymous() {
-		err = a.admitStranger(ctx, op)
+	if a.authRequest.NamesFollow {
+		a.namesGuard = b.Guard.OnBehalfOf(new(a.authRequest)) // it verifies the credentials once for all names
+	}
+	who, err := cmp.Or(a.namesGuard, b.Guard).Authorize(ctx, &a.authRequest)
+	if err == nil {
+		err = a.admitOperation(ctx, b, op, who)
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
 		return nil, a.denyOrChallenge(denied, op)
@@ -194,8 +199,8 @@ func (a *Access) Permit(p Permission) error {
 		return err
 	}
 	a.grant = grant{bucket: a.bucket(), right: a.op.Right, Permission: p}
-	if p.Confirmed != nil && a.confirmer.covers(a.key()) {
-		a.confirmer.accept(a.key(), p.Confirmed)
+	if p.Confirmed != nil && a.revalidator.covers(a.key()) {
+		a.revalidator.accept(a.key(), p.Confirmed)
 	}
 	return nil
 }

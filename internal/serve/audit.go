@@ -55,6 +55,12 @@ func (a *Access) deny(denied *auth.Denied, e audit.Entry) error {
 	a.event.Denied, a.event.Who = denied.Reason, cmp.Or(denied.Who, a.event.Who)
 	e.Event, e.Status, e.Reason = audit.Denied, cmp.Or(denied.Status, http.StatusForbidden), denied.Reason
 	a.record(e, denied.Who)
+	switch denied.Reason {
+	case auth.ForeignHost:
+		return foreignHost(a.request.Host)
+	case oldVersion:
+		return errOldVersion
+	}
 	return refusalOf(denied, a.event.Started)
 }
 

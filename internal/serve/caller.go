@@ -35,6 +35,7 @@ func (x *Exchange) Caller(ctx context.Context, next Handler) (*Caller, error) {
 	if err != nil {
 		return nil, err
 	}
+	x.unchecked.sharesContext = true
 	header := innerHeader{x.Request.Header}
 	credentials := x.Request.ForGuard(x.Bucket, x.Op.Right)
 	reads := *x.Bucket

@@ -36,8 +36,8 @@ func (a *Access) CopySource(ctx context.Context, values []string) (*object.Key, 
 	c := a.checkOf(from, key.Name)
 	c.request.Operation = &s3api.Operation{Kind: s3api.GetObject, Name: key.Name, Version: key.Version}
 	who, err := a.mayRead(ctx, c)
-	if err == nil && from.refusesVersion(key.Version, who) {
-		err = &auth.Denied{Reason: auth.NoCredentials}
+	if err == nil && key.Version != "" {
+		err = a.admitOperation(ctx, from, c.request.Operation, who)
 	}
 	if denied, ok := errors.AsType[*auth.Denied](err); ok {
 		return nil, a.deny(denied, entry)

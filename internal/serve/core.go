@@ -23,6 +23,9 @@ import (
 
 // Reader is the Core's view of the node. It must be safe for concurrent use and return the
 // errors of the package object. The Core closes the Body of every Result.
+//
+// If Open returns req.Lent, or an error for a key without a variant, the Reader must keep no pointer to ctx or req
+// afterwards. The Core reuses their memory for another request.
 type Reader interface {
 	Open(ctx context.Context, req *object.ReadRequest) (*object.Result, error)
 	// Query returns one of S3's documents instead of an object. In its Info only the fields that
@@ -116,12 +119,15 @@ func (c *Core) Now() time.Time { return c.options.Now() }
 func (c *Core) IsReady() bool { return c.options.Ready() }
 
 // Serve makes the response to x.Request. The caller must then call x.Send exactly once. ctx must end when the client
-// has left, unless the request has Watch.
+// has left. If the request has a Watch, that reports the client's departure, and ctx must be context.Background.
 func (c *Core) Serve(ctx context.Context, x *Exchange) {
 	inFlight := c.inFlight.Add(1)
 	c.begin(ctx, x)
 	x.limits.countBody(&x.context)
-	err := c.route(&x.context, x, inFlight)
+	handler, err := c.route(&x.context, x, inFlight)
+	if handler != nil {
+		err = handler.Serve(&x.context, x)
+	}
 	err = x.limits.finishMemory(len(x.text), err)
 	if !x.context.begin() { // the time limit is over. The node goes on with a fetch that other clients wait for
 		x.drop() // its context has ended, so its body would break off
@@ -150,24 +156,26 @@ func (c *Core) begin(ctx context.Context, x *Exchange) {
 	r.client, e.Remote, r.Secure = p.sender(r)
 	r.fromProxy = p.isFromProxy(r)
 	r.readHost()
+	r.isForeign = p.onlyLocal && !isLocal(hostName(r.Host))
 	e.RequestID = r.First("X-Request-Id")
 	if !saneID(e.RequestID) {
 		e.RequestID = c.options.NewRequestID()
 	}
-	x.context.client, x.context.watch, x.context.event, x.context.loan.limits = ctx, r.Watch, e, &x.limits
+	x.context.client, x.context.watch, x.context.event = ctx, r.Watch, e
 	x.context.now, x.context.started, x.context.within = c.options.Now, e.Started, p.within
 	if c.options.Tracer != nil || c.timesAll(p) {
 		x.context.scope = x.facts.beginTiming()
 	}
 }
 
-// route answers probes, finds the bucket of other requests, and applies the limits that need no identity. inFlight is
-// the number of requests under way with this one.
-func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err error) {
+// route answers probes, finds the bucket of other requests, and applies the limits that need no identity. It returns
+// the handler that serves the request, or nil if the request is answered or refused already. inFlight is the number of
+// requests under way with this one.
+func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (_ Handler, err error) {
 	p, r, t := x.facts.policy, &x.Request, &x.Target
 	if *t, err = p.parse(r, &x.Event); err != nil {
 		x.facts.endpoint = p.endpointOfRefused(r)
-		return x.access.refuseUnrouted(ctx, err)
+		return nil, x.access.refuseUnrouted(ctx, err)
 	}
 	x.facts.endpoint = p.endpointOf(r, t)
 	bucket, virtual := p.routes.virtual(t.Host)
@@ -176,19 +184,19 @@ func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err erro
 		if probe := c.probe(p, t.Path); probe != nil && !IsWrite(r.Method) {
 			x.Event.IsProbe = true
 			x.formatter.setProbe(probe(), strings.Contains(r.First("Accept"), "application/json"))
-			return nil
+			return nil, nil
 		}
 		bucket, name = p.routes.byPath(t.Path)
 	}
 	if err := x.access.admitAddress(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	if err := x.limits.admitToNode(); err != nil {
-		return err
+		return nil, err
 	}
 	if x.facts.endpoint != nil {
 		if err := c.serveEndpoint(ctx, x, inFlight); !errors.Is(err, ErrDeclined) {
-			return err
+			return nil, err
 		}
 		inFlight = 0 // shed must not end a second request for this one
 	}
@@ -196,15 +204,15 @@ func (c *Core) route(ctx context.Context, x *Exchange, inFlight int64) (err erro
 	case bucket != nil:
 		x.Bucket, x.facts.route, x.Event.Bucket = bucket, bucket.routeState, bucket.Bucket
 	case virtual:
-		return s3api.ErrNoSuchBucket
+		return nil, s3api.ErrNoSuchBucket
 	case t.Path != "/":
-		return p.noSuchBucket(t.Host)
+		return nil, p.noSuchBucket(t.Host)
 	}
 	return c.admit(ctx, x, name, inFlight)
 }
 
-// admit applies the limits on requests under way to a request whose bucket is set, and passes it on.
-func (c *Core) admit(ctx context.Context, x *Exchange, name string, inFlight int64) error {
+// admit applies the limits on requests under way to a request whose bucket is set. Its results are those of route.
+func (c *Core) admit(ctx context.Context, x *Exchange, name string, inFlight int64) (Handler, error) {
 	if x.Request.plusIsSpace = x.Bucket != nil && x.Bucket.PlusIsSpace; x.Request.plusIsSpace {
 		name = x.Target.WithSpaces(name)
 	}
@@ -213,34 +221,35 @@ func (c *Core) admit(ctx context.Context, x *Exchange, name string, inFlight int
 	}
 	x.facts.requested.Name = name // for the hooks of a response that no handler makes
 	if err := c.shed(x.facts.policy, inFlight); err != nil {
-		return err
+		return nil, err
 	}
 	if err := x.limits.admitToBucket(); err != nil {
-		return err
+		return nil, err
 	}
 	return c.dispatch(ctx, x, name)
 }
 
-// dispatch passes an admitted request to its bucket's chain. name is the object's; "" for the bucket itself.
-func (c *Core) dispatch(ctx context.Context, x *Exchange, name string) error {
+// dispatch parses the operation of an admitted request. Its results are those of route. name is the object's; "" for
+// the bucket itself.
+func (c *Core) dispatch(ctx context.Context, x *Exchange, name string) (Handler, error) {
 	r, every := &x.Request, x.facts.policy.routes.every
 	switch {
 	case r.Method == http.MethodOptions:
-		return c.serveOptions(ctx, x)
+		return optionsHandler(x)
 	case IsWrite(r.Method) && (x.Bucket == nil || !x.Bucket.Writes) && !(r.Method == http.MethodPost && x.IsQuery()):
-		return x.access.refuseWrite(ctx, x.Bucket)
+		return nil, x.access.refuseWrite(ctx, x.Bucket)
 	case x.Bucket == nil && !every.isOfS3(&x.Target):
-		return x.objects.listBuckets(ctx)
+		return nil, x.objects.listBuckets(ctx)
 	case x.Bucket == nil:
 		x.Bucket = every.template
 	}
 	x.facts.dropUnusedParameters(name)
 	x.facts.parseOperation(name)
-	if x.Bucket.LacksLifetime != nil && r.isFromS3Client() {
-		x.facts.confirmer = &confirmer{Reader: x.facts.reader, bucket: x.Bucket}
-		x.facts.reader = x.facts.confirmer
+	if x.Bucket.HasStrongNames {
+		x.revalidator.Reader, x.revalidator.bucket = x.facts.reader, x.Bucket
+		x.facts.reader, x.facts.revalidator = &x.revalidator, &x.revalidator
 	}
-	return x.Bucket.handler.Serve(ctx, x)
+	return x.Bucket.handler, nil
 }
 
 var errCORSDisabled = &s3api.Error{
@@ -248,15 +257,15 @@ var errCORSDisabled = &s3api.Error{
 	Message: "CORSResponse: CORS is not enabled for this bucket.",
 }
 
-// serveOptions answers a request with the method OPTIONS.
-func (*Core) serveOptions(ctx context.Context, x *Exchange) error {
+// optionsHandler returns the handler for a request with the method OPTIONS, or the refusal if there is none.
+func optionsHandler(x *Exchange) (Handler, error) {
 	switch {
 	case x.Bucket != nil && x.Bucket.options != nil:
-		return x.Bucket.options.Serve(ctx, x)
+		return x.Bucket.options, nil
 	case x.Request.IsPreflight():
-		return errCORSDisabled
+		return nil, errCORSDisabled
 	}
-	return s3api.ErrMethodNotAllowed
+	return nil, s3api.ErrMethodNotAllowed
 }
 
 // shed refuses a request beyond the policy's limit, unless ending the response to a slow client makes room.

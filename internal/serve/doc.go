@@ -29,4 +29,46 @@
 //
 // The package never changes an object's name (paths are decoded once and not cleaned), never finishes a response with
 // bytes of another version, and never lets a truncated body look complete.
+//
+// # Origins that read keys as paths
+//
+// object.Resolve gives a name's second reading, that of an origin that reads keys as paths. Routes, guards and S3
+// clients assume such an origin unless they have LiteralNames, so new code fails closed.
+//
+//   - A name must stay in its bucket. Access.CheckNames checks that after the guard, Access.mayRead for other names,
+//     and package s3client again, which also covers prewarming.
+//   - Conditions and policy servers must allow both readings (see package auth).
+//   - Hooks, watermarks and transforms see both readings (Hooks.spellings, ShortestName). They do so at AWS too.
+//   - A final slash gives no refused file (finalslash.go). Patterns of paths and of hooks refuse such a name without a
+//     look-up, so that a hidden file leaves no trace.
+//
+// object.IsOfObject refuses SeaweedFS's internal files for versions and parts. Listings can still show the ids in these
+// files, except those of hidden names.
+//
+// # Private responses
+//
+// An object's own "public" counts only with trust_public or trust_cdn. A response-cache-control in the URL never makes
+// a response public. CDN-Cache-Control is made private too, because it takes precedence over Cache-Control (RFC 9213
+// §2.2).
+//
+// A response to a request with Authorization keeps the object's Cache-Control, because S3 clients copy that header with
+// the object. It gets Vary: Authorization instead, since nginx does not follow RFC 9111 §3.5, and CDN-Cache-Control:
+// private for CDNs that ignore Vary.
+//
+// # Reuse of an exchange
+//
+// A reader that waits selects on its request's context. That allocates nothing, because the exchange keeps its
+// cancellable context for the next request. The gateway reuses an exchange if the node has returned its result in the
+// memory that the request provided (ReadRequest.Lent), or an error for a key without a variant. In both cases the node
+// must keep no pointer to the request or its context.
+//
+// # Accepted limits
+//
+//   - A request for a listing, attributes or tags gets 503 if such documents fill their part of the memory for 2 s.
+//   - One tag, text or comment in the body of DeleteObjects has at most 16 KiB.
+//   - An invalid URL (/%zz) gets 400 with a line of text, not S3's XML. The order of S3's headers is not kept.
+//   - Rate limits do not count traffic between nodes.
+//   - Each request counts as at least 32 KiB of memory. Slow readers exceed the memory only while the hot set is full.
+//   - A node's request for another node's stored bytes never waits for its turn as large bodies do, and gets a
+//     connection ahead of clients' reads.
 package serve

@@ -22,7 +22,7 @@ func (o *Objects) readDocument(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o.event.Key = q.Key
+	o.event.Key, o.event.Query = q.Key, &q
 	found, err := o.fetchDocument(ctx, q, o.CacheControl())
 	o.setAnswered(found)
 	if err != nil {

@@ -53,7 +53,6 @@ type Event struct {
 
 	NotCached       bool // the client sent only-if-cached, and the cache lacks the object
 	AskedPermission bool // S3 got the client's own request, to decide whether it may read the object
-	IsConfirmed     bool // an S3 client has read an object without a chosen lifetime
 	IsRelayed       bool // the node cannot list the bucket, so the client has chosen its name
 
 	ReadFailed bool // the node or S3 refused the read of an object
@@ -70,6 +69,7 @@ type Event struct {
 	Outcome             object.Outcome
 	// Header is the object's, as in its info. It is a pointer so that events stay comparable.
 	Header *[]object.Field
+	Query  *object.Query // of a document; otherwise nil
 
 	Forwarded bool  // the request was passed on to S3, which accepted it
 	Received  int64 // bytes of its body

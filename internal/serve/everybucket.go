@@ -95,12 +95,10 @@ func (t *routes) existing(ctx context.Context) (all []*Bucket, err error) {
 
 // Exists reports whether S3 has the bucket. A bucket with a Route of its own counts as existing.
 func (b *Bucket) Exists(ctx context.Context) (bool, error) {
-	if b.Buckets == nil {
+	if b.HasBucket == nil {
 		return true, nil
 	}
-	names, err := b.Buckets(ctx)
-	_, found := slices.BinarySearch(names, b.Bucket)
-	return found, err
+	return b.HasBucket(ctx, b.Bucket)
 }
 
 // isOfS3 reports whether a request for no bucket asks S3 for all of them.

@@ -13,8 +13,8 @@ import (
 	"rookery/internal/s3api"
 )
 
-// Exchange is one request and its response. The HTTP server sets Request and Early in a zero Exchange, and then calls
-// Core.Serve and Send. It is not safe for concurrent use.
+// Exchange is one request and its response. The HTTP server sets Request and Early in a zero Exchange or after Reset,
+// and then calls Core.Serve and Send. It is not safe for concurrent use.
 //
 // The exchange describes the request, and takes it from its arrival to the observers. Its parts do all other work: see
 // Response, Limits, Access, Objects and Trials.
@@ -43,12 +43,13 @@ type Exchange struct {
 
 	context requestContext
 	// The parts are values, so that they cost no allocation.
-	facts     facts
-	formatter formatter
-	limits    Limits
-	access    Access
-	unchecked UncheckedReader
-	objects   Objects
+	facts       facts
+	formatter   formatter
+	limits      Limits
+	access      Access
+	unchecked   UncheckedReader
+	objects     Objects
+	revalidator revalidator // unused in an exchange that serves the request of another one
 }
 
 // connect gives each part of a new exchange the request's facts and the parts below it.
@@ -70,7 +71,7 @@ func (x *Exchange) connect(c *Core, p *policy, route *routeState) {
 // connectWithin is connect for an exchange that serves the request of another one.
 func (x *Exchange) connectWithin(outer *facts) {
 	x.connect(outer.core, outer.policy, outer.route)
-	x.facts.reader, x.facts.confirmer = outer.reader, outer.confirmer
+	x.facts.reader, x.facts.revalidator = outer.reader, outer.revalidator
 }
 
 // Limits returns the part of the exchange that counts its request against the limits.
@@ -94,7 +95,7 @@ func (x *Exchange) Unchecked() *UncheckedReader { return &x.unchecked }
 // Now returns the time of the Core's clock.
 func (x *Exchange) Now() time.Time { return x.facts.core.Now() }
 
-// Context returns the context of the request. It ends when the response has been sent.
+// Context returns the context of the request. If anybody waits on it, it ends when the response has been sent.
 func (x *Exchange) Context() context.Context { return &x.context }
 
 // LiftTimeLimit ends Policy.AnswerWithin for this request, unless that time is over already.
@@ -198,7 +199,7 @@ func (x *Exchange) finish(ctx context.Context, sent int64, err error) {
 	if x.body != nil || x.text != "" || ended.IsZero() {
 		ended = x.Now()
 	}
-	e.Context, e.Took, e.Kind = ctx, cmp.Or(x.context.loan.left, ended).Sub(e.Started), x.Op.Kind
+	e.Context, e.Took, e.Kind = ctx, ended.Sub(e.Started), x.Op.Kind
 	e.Name = cmp.Or(x.facts.requested.Name, x.Op.List.Prefix)
 	e.Status, e.Length, e.Sent, e.Err = x.Status, x.length, sent, err
 	x.facts.core.inFlight.Add(-1)
@@ -208,8 +209,26 @@ func (x *Exchange) finish(ctx context.Context, sent int64, err error) {
 	}
 }
 
+// closeContext is called when the response has been sent.
+func (x *Exchange) closeContext() { x.context.close(x.objects.read.isReleased && !x.mayBeInUse()) }
+
+// mayBeInUse reports whether the node may have kept a pointer to the exchange or to its context. That is possible after
+// any read, unless the object came from memory, or the node has released the read.
+func (x *Exchange) mayBeInUse() bool {
+	e := &x.Event
+	isFromMemory := x.found != nil && e.Outcome == object.Hit && e.Source == object.SourceHot
+	isReleased := e.Answered.IsZero() || isFromMemory || x.objects.read.isReleased
+	// The revalidator hides the result of a first attempt, for which the node may have kept the context.
+	hasHiddenResult := x.revalidator.hasReadTwice()
+	return x.page != nil || x.unchecked.sharesContext || hasHiddenResult || !isReleased
+}
+
 // IsReusable reports, after Send, whether no other goroutine can still use the exchange or its context.
-func (x *Exchange) IsReusable() bool {
-	isUnused := x.objects.facts == nil
-	return isUnused || !x.context.waitedFor() && !x.objects.mayBeInUse()
+func (x *Exchange) IsReusable() bool { return !x.context.mayBeInUse() && !x.mayBeInUse() }
+
+// Reset prepares a reusable exchange for another request of the same HTTP server.
+func (x *Exchange) Reset() {
+	kept := x.context.unused()
+	*x = Exchange{}
+	x.context.cancellation = kept
 }

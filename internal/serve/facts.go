@@ -20,13 +20,13 @@ type facts struct {
 	isPage      *bool
 	bucketField **Bucket
 
-	core      *Core
-	policy    *policy     // in force when the request arrived
-	reader    Reader      // the policy's, or one that stands before it for this request
-	confirmer *confirmer  // is part of reader; nil unless S3 may have to confirm the request's reads
-	route     *routeState // whose limits and observers count the request
-	requested object.Key  // the key that the client named
-	endpoint  Handler     // of the node itself; nil for other requests
+	core        *Core
+	policy      *policy      // in force when the request arrived
+	reader      Reader       // the policy's, or one that stands before it for this request
+	revalidator *revalidator // is part of reader; nil unless some of the bucket's names have no TTL
+	route       *routeState  // whose limits and observers count the request
+	requested   object.Key   // the key that the client named
+	endpoint    Handler      // of the node itself; nil for other requests
 }
 
 // bucket returns the request's bucket; nil if it has none.

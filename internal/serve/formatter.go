@@ -81,7 +81,7 @@ func (fm *formatter) addRequestFields(h *headerBuilder, ofObject []object.Field)
 	r := fm.response
 	h.add("X-Request-ID", fm.event.RequestID)
 	h.add("x-amz-request-id", fm.event.RequestID)
-	if vary := varyOf(ofObject, r.vary, mayDependOnAuthorization(fm.request, fm.bucket())); vary != "" {
+	if vary := fm.varyOf(ofObject); vary != "" {
 		h.add("Vary", vary)
 	}
 	if fm.isHiddenFromCDNs(ofObject) {
@@ -119,20 +119,25 @@ func (fm *formatter) setError(p *s3api.Error, err error) {
 // errorFields is the header of an error response. Only if the node was called does it have the cache's
 // status; a request that was refused earlier gets none.
 func (fm *formatter) errorFields(p *s3api.Error, err error, contentType string) []object.Field {
-	fields := append(make([]object.Field, 0, 8),
+	r := fm.response
+	length := strconv.AppendInt(r.errorValues[:0], int64(len(r.text)), 10)
+	t, outcome := fieldText{length}, object.Miss
+	switch {
+	case r.found != nil:
+		t.cacheStatus(r.found, p.Status)
+		outcome = r.found.Outcome
+	case !fm.event.Answered.IsZero():
+		outcome = t.errorStatus(err, p.Status)
+	}
+	values := t.take() // Content-Length and Cache-Status share one allocation
+	fields := append(r.errorFields[:0],
 		object.Field{Name: "Content-Type", Value: contentType},
-		object.Field{Name: "Content-Length", Value: strconv.Itoa(len(fm.response.text))})
+		object.Field{Name: "Content-Length", Value: values[:len(length)]})
 	if p.RetryAfter > 0 {
 		fields = append(fields, object.Field{Name: "Retry-After", Value: strconv.Itoa(p.RetryAfter)})
 	}
-	var t fieldText
-	switch {
-	case fm.response.found != nil:
-		t.cacheStatus(fm.response.found, p.Status)
-		fields = appendCacheFields(fields, t.take(), fm.response.found.Outcome)
-	case !fm.event.Answered.IsZero():
-		outcome := t.errorStatus(err, p.Status)
-		fields = appendCacheFields(fields, t.take(), outcome)
+	if status := values[len(length):]; status != "" {
+		fields = appendCacheFields(fields, status, outcome)
 	}
 	return append(fields, p.Header...)
 }

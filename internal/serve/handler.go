@@ -36,7 +36,7 @@ type Chain struct {
 
 // handler returns the first handler of the chain.
 func (c *Chain) handler() Handler {
-	return wrapped(authorizer{next: HandlerFunc(Read)}, c.Middleware)
+	return wrapped(authorizer{}, c.Middleware)
 }
 
 // wrapped returns a handler that runs the middleware in its order, and then h.

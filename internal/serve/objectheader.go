@@ -28,10 +28,16 @@ func (fm *formatter) appendLasting(dst []byte) []byte {
 		lasting = &made
 		slot.Store(lasting)
 	}
-	if fm.response.signed {
-		return append(dst, (*lasting)[dateLine:]...)
+	date, rest := (*lasting)[:dateLine], (*lasting)[dateLine:]
+	switch {
+	case fm.response.signed:
+		return append(dst, rest...)
+	case fm.response.found.Outcome == object.Revalidated: // the cached Date is that of an earlier response
+		dst = append(object.AppendDate(append(dst, "Date: "...), fm.made()), "\r\n"...)
+	default:
+		dst = append(dst, date...)
 	}
-	return append(dst, *lasting...)
+	return append(dst, rest...)
 }
 
 // prepared returns the slot where the lasting lines of such a response are cached. It returns nil if
@@ -41,6 +47,8 @@ func (fm *formatter) prepared() *atomic.Pointer[[]byte] {
 	kept := r.found.Prepared
 	switch {
 	case kept == nil, r.overrides != nil, r.neverPublic, fm.replacesCDNControl():
+		return nil
+	case r.Private && fm.trustsPublic(): // the slots outlast a reload, and other buckets may share them
 		return nil
 	case r.Status == http.StatusOK && r.checksums && r.Private:
 		return &kept.PrivateWithChecksums
@@ -77,7 +85,7 @@ func (fm *formatter) lastingFields(room []object.Field) []object.Field {
 	typed := false
 	for _, f := range info.Header {
 		typed = typed || f.Name == "Content-Type"
-		if f.Name != "Vary" && passes(f.Name, v.status) && (r.checksums || !isChecksum(f.Name)) {
+		if f.Name != "Vary" && passes(f.Name, v.status) && (r.checksums || !object.IsChecksum(f.Name)) {
 			fields = append(fields, object.Field{Name: WireName(f.Name), Value: f.Value})
 		}
 	}
@@ -137,7 +145,10 @@ func (fm *formatter) formatValues() (date, modified, length, contentRange string
 // object's lifetime from its Date (Expires − Date, RFC 9111 §4.2.1), and add its Age. Requests that
 // are signed for AWS get the current time instead, because SDKs set their clocks by it.
 func (fm *formatter) made() time.Time {
-	if at := fm.response.found.Info.Made(); !at.IsZero() {
+	found := fm.response.found
+	// A revalidation that changes nothing may leave the info's time as it was.
+	isJustMade := found.Outcome == object.Revalidated && found.Info.Get("Date") == "" && !fm.ages()
+	if at := found.Info.Made(); !isJustMade && !at.IsZero() {
 		return at
 	}
 	return fm.event.madeAt()
@@ -160,14 +171,14 @@ const defaultContentType = "binary/octet-stream"
 
 // passes reports whether a field of the origin's belongs in a response with that status.
 func passes(name string, status int) bool {
-	if !isObjects(name) {
+	if !object.DescribesObject(name) {
 		return false
 	}
 	switch status {
 	case http.StatusPartialContent:
 		// A checksum covers the whole object; a client would check it against
 		// the part.
-		return !isChecksum(name)
+		return !object.IsChecksum(name)
 	case http.StatusNotModified: // RFC 9110 §15.4.5
 		switch name {
 		case "Cache-Control", "Content-Location", "Expires", "Vary", "X-Amz-Version-Id":
@@ -177,33 +188,6 @@ func passes(name string, status int) bool {
 	}
 	return true
 }
-
-// isObjects reports whether a field describes the object and may be passed from S3 to clients: the
-// fields that S3 documents for GetObject (S3 API reference), and those of HTTP for representations
-// and caches. All others are dropped, since they would describe the node or its connection, or
-// instruct the browser.
-func isObjects(name string) bool {
-	switch name {
-	case "Cache-Control", "Cdn-Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language",
-		"Content-Location", "Content-Type", "Expires", "Vary",
-		"X-Amz-Archive-Status", "X-Amz-Delete-Marker", "X-Amz-Expiration", "X-Amz-Missing-Meta", "X-Amz-Mp-Parts-Count",
-		"X-Amz-Replication-Status", "X-Amz-Restore", "X-Amz-Storage-Class", "X-Amz-Tagging-Count", "X-Amz-Version-Id",
-		"X-Amz-Website-Redirect-Location":
-		return true
-	}
-	for _, family := range [...]string{
-		"X-Amz-Meta-", "X-Amz-Checksum-", "X-Amz-Object-Lock-", "X-Amz-Server-Side-Encryption",
-	} {
-		if strings.HasPrefix(name, family) {
-			return true
-		}
-	}
-	return false
-}
-
-// isChecksum reports whether a field is a checksum. S3 sends these only to clients that ask for them
-// (S3 API reference, "GetObject", x-amz-checksum-mode).
-func isChecksum(name string) bool { return strings.HasPrefix(name, "X-Amz-Checksum-") }
 
 // WireName is a field's name as S3 writes it. SDKs take the case of a metadata key from
 // x-amz-meta-*.

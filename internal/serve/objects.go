@@ -52,10 +52,15 @@ func (o *Objects) readObject(ctx context.Context) error {
 		return err
 	}
 	q, r := &o.read, o.response
-	found, v, err := q.open(ctx)
-	if q.failsAgainstCache(found, v, err) && q.hasChanged(ctx, found) {
-		found, v, err = q.open(ctx)
+	open := (*readRequest).read
+	if q.key.Part != 0 {
+		open = (*readRequest).readPart
 	}
+	found, v, err := open(q, q.contextFor(ctx))
+	if q.failsAgainstCache(found, v, err) && q.hasChanged(ctx, found) {
+		found, v, err = open(q, ctx)
+	}
+	q.isReleased = q.isReleasedBy(found, err)
 	o.setAnswered(found)
 	if err == nil {
 		if err = o.access.checkResult(ctx, found); err != nil {
@@ -75,6 +80,7 @@ func (o *Objects) readObject(ctx context.Context) error {
 		return s3api.Unsatisfiable(q.rangeHeader, found.Info.Size)
 	}
 	r.Status, r.selection = v.status, v
+	o.noteRestart(ctx)
 	if found.Body != nil {
 		r.body, r.length = found.Body, found.Length
 	}
@@ -105,10 +111,10 @@ func (o *Objects) prepareRead() error {
 	q.key.Variant, q.transient, q.dates = o.variant.Description, o.variant.Transient, o.dateRule()
 	o.event.Variant = variantID(q.key.Variant)
 	q.requestID, q.reader = o.event.RequestID, granted.readerBefore(o.reader)
-	if o.event.IsConfirmed = o.confirmer.covers(q.key); o.event.IsConfirmed && q.isPinnedRange() {
-		o.confirmer.named = &q.conditions
+	q.isDirect = granted.Reader == nil && !o.bucket().ReaderKeepsContext
+	if q.isStrong = o.revalidator.covers(q.key); q.isStrong && q.isPinnedRange() {
+		o.revalidator.named = &q.conditions
 	}
-	q.isConfirmed = o.event.IsConfirmed
 	return nil
 }
 
@@ -161,6 +167,7 @@ func (o *Objects) OpenOther(ctx context.Context, read *object.ReadRequest) *obje
 		return nil
 	}
 	read.Key.Bucket, read.RequestID = o.bucket().Bucket, o.event.RequestID
+	o.unchecked.sharesContext = true
 	found, err := o.reader.Open(ctx, read)
 	if err != nil {
 		return nil
@@ -203,13 +210,4 @@ func (o *Objects) FirstBytes(ctx context.Context, n int64) ([]byte, error) {
 func (o *Objects) storedInfo(ctx context.Context, key object.Key) (*object.Info, error) {
 	return o.unchecked.LookUp(ctx,
 		&object.ReadRequest{Key: key, HeadOnly: true, AcceptsPartial: true, CacheControl: cachedAtAnyAge()})
-}
-
-// mayBeInUse reports whether the node may have kept a pointer to the exchange or to its context. That is possible after
-// any read, unless the object came from memory, or the node has used the memory lent to it.
-func (o *Objects) mayBeInUse() bool {
-	e, found := o.event, o.response.found
-	isFromMemory := found != nil && e.Outcome == object.Hit && e.Source == object.SourceHot
-	isReleased := e.Answered.IsZero() || isFromMemory || found == &o.read.given
-	return o.response.page != nil || o.unchecked.sharesContext || !isReleased
 }

@@ -44,9 +44,8 @@ func (p *partInfo) isCurrent() bool { return !isFromCache(p.Result) && !p.Info.R
 
 // belongsTo reports whether the part is of this version of the object, with the same headers.
 func (p *partInfo) belongsTo(whole *object.Info) bool {
-	const versionID = "X-Amz-Version-Id"
 	if p.objectSize != whole.Size || !p.Info.LastModified.Equal(whole.LastModified) ||
-		p.Info.Get(versionID) != whole.Get(versionID) {
+		p.Info.Get(object.VersionIDField) != whole.Get(object.VersionIDField) {
 		return false
 	}
 	return p.Info.ETag == whole.ETag || p.mayHaveOwnETag(whole)

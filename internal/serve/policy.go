@@ -30,8 +30,10 @@ type Policy struct {
 	// Domain turns on virtual-host style: <bucket>.<Domain> selects the bucket.
 	Domain string
 	// AllowedHosts are the names that requests may have as their host, besides IP addresses and virtual
-	// hosts. Empty: all.
+	// hosts. They are in lower case. Empty: all.
 	AllowedHosts []string
+	// OnlyLocal refuses clients without credentials unless their host is an IP address or a local name.
+	OnlyLocal bool
 	// Probes is the path prefix of the probes health and ready. It begins and ends with a slash; "" is
 	// "/".
 	Probes string
@@ -99,16 +101,22 @@ type Route struct {
 	Passthrough Passthrough
 	// TrustsCDN leaves CDN-Cache-Control: private out of responses that depend only on Authorization.
 	TrustsCDN bool
+	// TrustsPublic lets shared caches store an object whose own header says public, whatever its readers need.
+	TrustsPublic bool
 	// AnonymousLists allows lists without credentials if Guard does. Otherwise they need credentials.
 	AnonymousLists bool
 	// NoAnonymousVersions refuses clients without credentials if they name or list versions of objects, or ask for
 	// tags or attributes.
 	NoAnonymousVersions bool
+	// NoTokenVersions refuses clients with a token, its session or a certificate if they name or list versions.
+	NoTokenVersions bool
 	// ClientCacheControl honours the Cache-Control directives of requests.
 	ClientCacheControl bool
-	// LacksLifetime reports whether the operator has chosen no lifetime for a name. S3 then confirms each read of an S3
-	// client, and other clients' ranges of a partly cached object. It is nil if every name has a lifetime.
-	LacksLifetime func(name string) bool
+	// Freshness has the settings for the names that match none of the Rules.
+	Freshness object.Freshness
+	Rules     object.FreshnessRules
+	// HasStrongNames says that the reads of some names are strongly consistent.
+	HasStrongNames bool
 	// AuditReads records every read in the audit log, not only refused ones.
 	AuditReads bool
 	// CORSOfS3 returns the CORS fields that S3 sends to a web page, for a bucket without rules in CORS. key is an
@@ -119,6 +127,8 @@ type Route struct {
 	OwnedBy func(ctx context.Context, bucket, account string) (bool, error)
 	// Buckets returns the sorted names of the buckets that object.Every stands for; nil for other routes.
 	Buckets func(ctx context.Context) ([]string, error)
+	// HasBucket reports whether S3 has one of these buckets; nil for other routes.
+	HasBucket func(ctx context.Context, bucket string) (bool, error)
 	// Hidden are the names that object.Every does not stand for, although S3 may have such buckets.
 	Hidden []string
 	// S3Connections is the bucket's limit of connections to S3; 0: unknown.
@@ -148,6 +158,9 @@ type Route struct {
 	ReadsByPost bool
 	// Unbilled says that the origin is no S3 with prices, so the bucket's requests save no money.
 	Unbilled bool
+	// ReaderKeepsContext says that the bucket's Reader may use a read's context after Open has returned, whatever the
+	// result. A mirror's Reader does, because it sends requests of its own.
+	ReaderKeepsContext bool
 	// Variants are handlers for the reads of objects. They run in this order, after the client is authorised for the
 	// final name, and may set Exchange.Variant. nil elements are skipped.
 	Variants []Middleware
@@ -164,6 +177,7 @@ type policy struct {
 	routes      *routes
 	options     bool     // a bucket answers OPTIONS requests that are no preflights
 	hosts       []string // Policy.AllowedHosts
+	onlyLocal   bool
 	probes      string
 	reader      Reader
 	filler      Filler      // may be nil
@@ -234,12 +248,12 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 		chain := c.options.Chain(&b.Route)
 		b.handler, b.options, b.observers = chain.handler(), chain.Options, c.options.Observers(&p, &b.Route)
 		b.originCheck = wrapped(HandlerFunc(recheckOrigin), []Middleware{chain.CORS})
-		b.reader = wrapped(HandlerFunc(readVariant), b.Variants)
+		b.reader = wrapped(objectReader{}, b.Variants)
 	}
 	made := &policy{
 		routes: routes, unrouted: &routeState{observers: c.options.Observers(&p, &Route{})},
 		probes: cmp.Or(p.Probes, "/"), hosts: p.AllowedHosts, reader: p.Reader, noParents: p.RefuseParents,
-		filler:  p.Filler,
+		filler: p.Filler, onlyLocal: p.OnlyLocal,
 		trusted: p.TrustedProxies, addresses: p.Addresses, limiter: limits[""].limiter, limits: limits,
 		maxRequests: int64(p.MaxRequests), maxHeader: p.MaxHeaderBytes, maxURI: p.MaxURIBytes, maxBody: p.MaxBodyBytes,
 		within: p.AnswerWithin, slowAfter: p.SlowAfter, streamParameters: streamParametersOf(p.Routes),
@@ -253,3 +267,6 @@ func (c *Core) Prepare(p Policy) (Prepared, error) {
 	}
 	return Prepared{made}, nil
 }
+
+// freshness returns the settings for a name.
+func (r *Route) freshness(name string) *object.Freshness { return r.Rules.For(name, &r.Freshness) }

@@ -13,25 +13,27 @@ import (
 
 // readRequest is a parsed read of an object: its key, range and conditions.
 type readRequest struct {
-	key         object.Key
-	transient   bool
-	headOnly    bool
-	sendsSpans  bool // as in Request
-	rng         object.Range
-	rangeHeader string // as received, for the log
-	conditions  s3api.Conditions
-	dates       dateRule
-	control     *object.CacheControl // nil if the bucket ignores Cache-Control of requests
-	overrides   []object.Field       // header fields of the response
-	checksums   bool                 // the client asked for checksums
-	requestID   string
-	reader      Reader
-	// lacksLifetime says that no lifetime is chosen for the object, and isConfirmed that S3 confirms this read.
-	lacksLifetime, isConfirmed bool
+	key          object.Key
+	transient    bool
+	headOnly     bool
+	sendsSpans   bool // as in Request
+	rng          object.Range
+	rangeHeader  string // as received, for the log
+	conditions   s3api.Conditions
+	dates        dateRule
+	control      *object.CacheControl // nil if the bucket ignores Cache-Control of requests
+	overrides    []object.Field       // header fields of the response
+	checksums    bool                 // the client asked for checksums
+	requestID    string
+	reader       Reader
+	checksRanges bool // a range that names no version has the purpose object.ToOpen
+	isStrong     bool // the read is strongly consistent
+	isDirect     bool // no reader that may keep the context stands before the node
 
-	first object.ReadRequest // the first request to the node
-	given object.Result      // memory that the node may use for its answer
-	sent  bool               // first is in use
+	first      object.ReadRequest // the first request to the node
+	given      object.Result      // memory that the node may use for its answer
+	opens      int                // the number of requests to the node
+	isReleased bool               // the node keeps no pointer to first or to the context
 }
 
 // parse fills q from a request for an object.
@@ -42,7 +44,6 @@ func (q *readRequest) parse(r *Request, bucket *Bucket, who *auth.Identity, o *s
 	q.key = object.Key{Bucket: bucket.Bucket, Name: o.Name, Version: o.Version, Part: o.Part}
 	q.headOnly, q.overrides, q.sendsSpans = r.Method == "HEAD", o.Overrides, r.SendsSpans
 	q.checksums = strings.EqualFold(r.First("X-Amz-Checksum-Mode"), "ENABLED")
-	q.lacksLifetime = bucket.lacksLifetime(o.Name)
 	if bucket.ClientCacheControl {
 		q.control = cacheControlOf(r)
 	}
@@ -56,23 +57,38 @@ func (q *readRequest) parse(r *Request, bucket *Bucket, who *auth.Identity, o *s
 		IfModifiedSince: r.List("If-Modified-Since"), IfUnmodifiedSince: r.List("If-Unmodified-Since"),
 	}
 	if q.rng.Kind != object.Whole {
-		q.conditions.IfRange = r.List("If-Range")
+		q.conditions.IfRange, q.checksRanges = r.List("If-Range"), bucket.freshness(o.Name).ChecksRanges()
 	}
 	return nil
 }
 
 func (q *readRequest) forNode(headOnly bool, rng object.Range) *object.ReadRequest {
 	read := &q.first
-	if q.sent { // the node may still use it
+	if q.opens++; q.opens > 1 { // the node may still use the first
 		read = new(object.ReadRequest)
 	} else {
-		q.sent, read.Lent = true, &q.given
+		read.Lent = &q.given
 	}
 	read.Key, read.HeadOnly, read.Range = q.key, headOnly, rng
 	read.CacheControl, read.RequestID = q.control, q.requestID
 	read.AcceptsPartial, read.Purpose = !q.sendsChecksums(headOnly, rng), q.purpose(rng)
 	read.Transient, read.Relayed = q.transient, q.sendsSpans && q.key.Variant == ""
 	return read
+}
+
+// contextFor returns the context that the reader gets for the client's own read.
+func (q *readRequest) contextFor(ctx context.Context) context.Context {
+	if own, ok := ctx.(*requestContext); ok && q.isDirect {
+		return nodeContext{own}
+	}
+	return ctx
+}
+
+// isReleasedBy reports whether the outcome of the read shows that the node keeps no pointer to the request or to its
+// context. Reader has the rule.
+func (q *readRequest) isReleasedBy(found *object.Result, err error) bool {
+	isPlainError := err != nil && q.isDirect && q.key.Variant == ""
+	return q.opens == 1 && (found == &q.given || isPlainError)
 }
 
 // purpose returns the purpose of a request to the node for a range.
@@ -84,7 +100,7 @@ func (q *readRequest) purpose(rng object.Range) object.Purpose {
 		return object.ToOpen
 	case q.namesVersion():
 		return object.ToReadPinned
-	case q.lacksLifetime && rng.Kind != object.Whole && q.key.Variant == "":
+	case q.checksRanges && rng.Kind != object.Whole && q.key.Variant == "":
 		return object.ToOpen
 	}
 	return object.ToRead
@@ -113,14 +129,6 @@ func (q *readRequest) sendsChecksums(headOnly bool, rng object.Range) bool {
 // maxOpens limits how often a read starts over because the object changed between its info and its
 // bytes.
 const maxOpens = 4
-
-// open gets the object or the part from the node.
-func (q *readRequest) open(ctx context.Context) (*object.Result, selection, error) {
-	if q.key.Part != 0 {
-		return q.readPart(ctx)
-	}
-	return q.read(ctx)
-}
 
 // read gets an object or a range of it. Without conditions that takes one Open, and also with conditions that only pin
 // the version, so that a cold read costs a single request to S3. With others it first gets the info alone, so that a

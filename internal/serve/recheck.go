@@ -50,7 +50,7 @@ func (q *readRequest) hasChanged(ctx context.Context, cached *object.Result) boo
 // mayRecheck reports whether a request to S3 is allowed, and could show more than the read itself has.
 func (q *readRequest) mayRecheck() bool {
 	isOnlyIfCached := q.control != nil && q.control.OnlyIfCached
-	return !isOnlyIfCached && !q.isConfirmed
+	return !isOnlyIfCached && !q.isStrong
 }
 
 // isFromCache reports whether a result's version may be one that S3 named before the read began.

@@ -36,12 +36,8 @@ type Request struct {
 	// unknown length.
 	BodyBytes int64
 	Body      io.Reader // for writes; may be nil if BodyBytes is 0
-	// Watch calls gone when the client has left, until stop is called; nil if the request's context ends
-	// then. stop reports whether it has prevented the call.
-	Watch func(gone func()) (stop func() bool)
-	// Disown says that the client has left, but Serve cannot return yet. The connection then no longer counts against
-	// limits or delays a shutdown. It is set together with Watch.
-	Disown func()
+	// Watch is nil if the request's context ends when the client has left.
+	Watch ClientWatch
 	// HasLeft reports whether the client of a write has closed its connection. The request's context does not show that
 	// while a part of the body is unread. It may be nil.
 	HasLeft func() bool
@@ -59,6 +55,7 @@ type Request struct {
 	// The Core sets the following.
 	client      netip.Addr // the client's address according to the policy; the zero Addr if unknown
 	fromProxy   bool       // the connection is that of a trusted proxy
+	isForeign   bool       // the policy serves Host only to clients with credentials
 	plusIsSpace bool       // the bucket's setting
 	routed      authn.Routed
 	received    time.Time // set if the request is checked again
@@ -102,17 +99,12 @@ func (r *Request) IsFromProxy() bool { return r.fromProxy }
 // isSignedForAWS reports whether the request has an AWS signature, checked or not.
 func (r *Request) isSignedForAWS() bool { return sigv4.SignedForAWS(r.Target, r.Header) }
 
-// isFromS3Client reports whether the client expects the consistency of S3, and not that of an HTTP cache. The SDKs of
-// AWS send an invocation ID with unsigned requests too. A presigned link does not count, because browsers open it.
-func (r *Request) isFromS3Client() bool {
-	return strings.HasPrefix(r.First("Authorization"), "AWS") || r.First("Amz-Sdk-Invocation-Id") != ""
-}
-
 // ForGuard returns the request in the form that guards check.
 func (r *Request) ForGuard(b *Bucket, right s3api.Right) auth.Request {
 	return auth.Request{
 		Method: r.Method, Target: r.Target, Host: r.Host, Header: r.Header, Remote: r.client, Secure: r.Secure,
 		Bucket: b.Bucket, Action: right.Action, Name: right.Name, PlusIsSpace: r.plusIsSpace, Received: r.received,
 		Handshake: r.Handshake, FromProxy: r.fromProxy, LiteralNames: b.LiteralNames, Routed: r.routed,
+		HasForeignHost: r.isForeign,
 	}
 }

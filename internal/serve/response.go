@@ -41,6 +41,10 @@ type Response struct {
 
 	vary        string // the request fields that handlers have used
 	neverPublic bool   // Private applies even to an object that is marked public
+
+	// The header of an error is built in this memory, because a 404 can be as frequent as a hit.
+	errorFields [8]object.Field
+	errorValues [64]byte
 }
 
 // Length returns the number of bytes that Send will write; -1 if that is unknown.

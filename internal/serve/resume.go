@@ -16,6 +16,8 @@ import (
 type Cuts interface {
 	// Remember returns when every node that it can reach has stored the cut.
 	Remember(ctx context.Context, d object.Download)
+	// Restart records that a client reads the object from byte 0, and so has its current version.
+	Restart(ctx context.Context, d object.Download)
 	// IsResumed reports whether a range continues a download that was cut.
 	IsResumed(d object.Download) bool
 }
@@ -31,6 +33,15 @@ func (o *Objects) resumesCut() bool {
 	q, cuts := &o.read, o.core.options.Cuts
 	mayResume := q.rng.Kind == object.FromTo && q.rng.First > 0 && !q.headOnly && !q.namesVersion()
 	return mayResume && cuts != nil && cuts.IsResumed(o.download(q.rng.First, min(q.rng.Last, math.MaxInt64-1)+1))
+}
+
+// noteRestart is called before a response with the object's bytes begins.
+func (o *Objects) noteRestart(ctx context.Context) {
+	v, cuts := o.response.selection, o.core.options.Cuts
+	hasBytes := !o.read.headOnly && v.status != http.StatusNotModified
+	if cuts != nil && hasBytes && v.from == 0 {
+		cuts.Restart(ctx, o.download(0, v.to))
+	}
 }
 
 // rememberCut is called before the connection is aborted, when a body has ended with err after sent bytes.

@@ -41,7 +41,7 @@ type flusher interface{ Flush() }
 // flushed whenever a read does not fill the buffer, so that bytes from S3 are not delayed by those
 // still to come. Parts of a body that are in a file are sent from the file if w supports that.
 func (x *Exchange) Send(ctx context.Context, w io.Writer) error {
-	defer x.context.close()
+	defer x.closeContext()
 	if x.length >= gatedBytes && x.body != nil {
 		x.facts.core.options.SendGate.Wait(ctx)
 	}

@@ -34,15 +34,37 @@ func MayReadSource(ctx context.Context, x *Exchange) bool {
 // query. A hook may still lead such a link to another object.
 func RefuseLinks(asksForVariant func(query string) bool, refusal error) Middleware {
 	return func(next Handler) Handler {
-		return HandlerFunc(func(ctx context.Context, x *Exchange) error {
-			isLink := x.Target.Query != "" && x.access.HoldsLink()
-			getsSource := x.Variant.Description == "" && x.Op.Name == x.RequestedName()
-			if isLink && getsSource && asksForVariant(x.Target.Query) && !MayReadSource(ctx, x) {
-				return refusal
-			}
-			return next.Serve(ctx, x)
-		})
+		features := []missingFeature{{asksForVariant, refusal}}
+		if later, ok := next.(*linkRefuser); ok { // most routes lack several features, and one handler checks them all
+			features, next = append(features, later.features...), later.next
+		}
+		return &linkRefuser{features, next}
 	}
+}
+
+// linkRefuser is the handler of RefuseLinks.
+type linkRefuser struct {
+	features []missingFeature
+	next     Handler
+}
+
+// missingFeature has the arguments of RefuseLinks.
+type missingFeature struct {
+	asksForVariant func(query string) bool
+	refusal        error
+}
+
+func (h *linkRefuser) Serve(ctx context.Context, x *Exchange) error {
+	isLink := x.Target.Query != "" && x.access.HoldsLink()
+	getsSource := x.Variant.Description == "" && x.Op.Name == x.RequestedName()
+	if isLink && getsSource {
+		for _, feature := range h.features {
+			if feature.asksForVariant(x.Target.Query) && !MayReadSource(ctx, x) {
+				return feature.refusal
+			}
+		}
+	}
+	return h.next.Serve(ctx, x)
 }
 
 // withoutParameters returns an exchange for the same request, whose query has only a token and a version. It is never
@@ -85,7 +107,7 @@ func mayReadPlain(ctx context.Context, plain, x *Exchange) bool {
 	}
 	who, err := plain.access.mayRead(ctx, c)
 	plain.access.grant.Who = who
-	return err == nil && !plain.Bucket.refusesVersion(plain.Op.Version, who)
+	return err == nil && (plain.Op.Version == "" || !plain.Bucket.refusesVersions(who))
 }
 
 // hooksLeadTo reports whether the bucket's hooks let the request read the object with that name. A hook

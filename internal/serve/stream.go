@@ -71,7 +71,7 @@ var unbuffered = []object.Field{{Name: "Cache-Control", Value: "no-store"}, {Nam
 
 // BeginStream ends the request's context, and frees its slots among the requests under way.
 func (x *Exchange) BeginStream() {
-	x.context.close()
+	x.context.close(false)
 	x.Request.Body, x.Early = nil, nil // they would keep the server's buffers
 	x.SetAnswered()
 	x.facts.core.inFlight.Add(-1)

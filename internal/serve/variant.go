@@ -29,9 +29,11 @@ var errPartOfVariant = &s3api.Error{
 	Status: 400, Code: "InvalidRequest", Message: "A derived object has no parts: leave out partNumber.",
 }
 
-// readVariant is the handler that follows those in Route.Variants. It checks the grant again, because those handlers
-// may have changed x.Op.
-func readVariant(ctx context.Context, x *Exchange) error {
+// objectReader is the handler that follows those in Route.Variants.
+type objectReader struct{}
+
+// Serve reads the object or its variant. It checks the grant again, because earlier handlers may have changed x.Op.
+func (objectReader) Serve(ctx context.Context, x *Exchange) error {
 	v := &x.Variant
 	if !x.access.isGranted() {
 		return errNotAuthorised

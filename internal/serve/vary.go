@@ -10,15 +10,15 @@ import (
 // varyOf returns the Vary of a response: the object's names, and then those that handlers have added. ofObject is the
 // object's header; nil for other responses.
 //
-// byAuthorization adds Authorization, unless the object is marked public. RFC 9111 §3.5 forbids shared caches to reuse
-// such a response, but nginx does reuse it.
-func varyOf(ofObject []object.Field, added string, byAuthorization bool) string {
-	list := ""
+// A response that may depend on Authorization varies on it, unless the object is marked public and the bucket trusts
+// this. RFC 9111 §3.5 forbids shared caches to reuse such a response, but nginx does reuse it.
+func (fm *formatter) varyOf(ofObject []object.Field) string {
+	list, added, byAuthorization := "", fm.response.vary, mayDependOnAuthorization(fm.request, fm.bucket())
 	for _, f := range ofObject {
 		switch {
 		case f.Name == "Vary":
 			list = joinVary(list, f.Value)
-		case byAuthorization && f.Name == "Cache-Control":
+		case byAuthorization && f.Name == "Cache-Control" && fm.trustsPublic():
 			byAuthorization = !isPublic(f.Value)
 		}
 	}

@@ -1,8 +1,6 @@
 package serve
 
 import (
-	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -47,10 +45,8 @@ func (p *policy) noSuchBucket(host string) error {
 // beginsHost returns a function that reports whether a Host field is a bucket's name, a dot and a domain. That is never
 // so for an address, or for a name that the configuration gives to the node itself.
 func (p *policy) beginsHost(host string) func(*Bucket) bool {
-	name := strings.TrimSuffix((&url.URL{Host: host}).Hostname(), ".")
-	_, notAddress := netip.ParseAddr(name)
-	isOwn := notAddress == nil || strings.EqualFold("."+name, p.routes.suffix) ||
-		slices.ContainsFunc(p.hosts, func(allowed string) bool { return strings.EqualFold(allowed, name) })
+	name := hostName(host)
+	isOwn := isAddress(name) || "."+name == p.routes.suffix || slices.Contains(p.hosts, name)
 	return func(b *Bucket) bool {
 		n := len(b.Bucket)
 		return !isOwn && len(name) > n && name[n] == '.' && strings.EqualFold(name[:n], b.Bucket)

@@ -60,10 +60,15 @@ func (a *Access) refuseUnrouted(ctx context.Context, err error) error {
 		return err
 	}
 	b, isVirtual := p.routes.virtual(t.Host)
+	name := t.Path[1:]
 	if !isVirtual {
-		b, _ = p.routes.byPath(t.Path)
+		b, name = p.routes.byPath(t.Path)
 	}
-	if b == nil || !r.isSignedForAWS() && r.First("Authorization") == "" || a.limits.admitToNode() != nil {
+	if b == nil {
+		return err
+	}
+	a.event.Bucket, a.requested.Name = b.Bucket, name // for the logs
+	if !r.isSignedForAWS() && r.First("Authorization") == "" || a.limits.admitToNode() != nil {
 		return err
 	}
 	r.plusIsSpace = b.PlusIsSpace

@@ -28,6 +28,7 @@ type Register interface {
 	Claim(ctx context.Context, bucket string) error
 	Claims() map[string]uint64
 	DropClaims(ctx context.Context, claims map[string]uint64) error
+	Settle(ctx context.Context) error
 	PurgeWritten(
 		ctx context.Context, buckets []string, orders []purge.Order, wait time.Duration,
 	) (reports []*council.Report, isCovered bool, err error)

@@ -42,6 +42,12 @@ func (w *world) DropClaims(context.Context, map[string]uint64) error {
 	return nil
 }
 
+// Settle implements Register.
+func (w *world) Settle(context.Context) error {
+	w.settlements.Add(1)
+	return nil
+}
+
 // PurgeWritten implements Register.
 func (w *world) PurgeWritten(_ context.Context, _ []string, orders []purge.Order, _ time.Duration) ([]*council.Report, bool, error) {
 	reports, err := w.purge(w.state, orders)
@@ -148,6 +154,31 @@ func TestPendingWriteFailsAndKeepsItsClaim(t *testing.T) {
 			wantClaims("after the last purge", 0)
 		})
 	}
+}
+
+func TestAWriterSettlesOnlyAfterItHasPurgedItsJournal(t *testing.T) {
+	bubble(t, func(t *testing.T, w *world) {
+		wantSettles := func(when string, want bool) {
+			w.settlements.Store(0)
+			w.pass(time.Minute)
+			if got := w.settlements.Load() > 0; got != want {
+				t.Errorf("%s: the writer settles: %t, want %t", when, got, want)
+			}
+		}
+		w.outcome = covered
+		first := w.start()
+		_, err := first.Write(t.Context(), req)
+		testkit.Must(t, err)
+		wantSettles("with an incomplete purge", false)
+		first.Close()
+		unread := w.startWith(func(context.Context) (Disk, error) { return nil, errors.New("no disk") })
+		wantSettles("before the journal is read", false)
+		unread.Close()
+		w.start()
+		wantSettles("after a restart", false)
+		w.setOutcome(applied)
+		wantSettles("after the purge", true)
+	})
 }
 
 func TestRefusalsThatEndTheCachedState(t *testing.T) {

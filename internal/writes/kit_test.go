@@ -29,6 +29,7 @@ type world struct {
 	// document is S3's response to a write that succeeds, and changed is what a comparison with S3 finds.
 	document           string
 	changed            atomic.Bool
+	settlements        atomic.Int64          // calls of Settle
 	exclusive          string                // the bucket with that profile
 	servesWithoutLease string                // the bucket with stale_without_lease
 	relies             func(object.Key) bool // nil: all readers rely on purges

@@ -127,11 +127,14 @@ func (w *Writer) run(ctx context.Context, recovered func()) {
 	}
 }
 
-// tendClaims renews and drops claims until ctx ends. Then it drops all that have no unfinished entry, so that an
-// orderly stop costs no request to S3.
+// tendClaims renews and drops claims, and settles their merged marks, until ctx ends. Then it drops all claims that
+// have no unfinished entry, so that an orderly stop costs no request to S3. The journal must have been read.
 func (w *Writer) tendClaims(ctx context.Context) {
 	for pause.For(ctx, retryEvery) == nil {
 		_ = w.claims.tend(ctx, claimLingers) // the next round repeats it
+		if w.pendingNames.Load() == 0 {
+			_ = w.o.Register.Settle(ctx) // the next round repeats it
+		}
 	}
 	if err := w.claims.tend(context.WithoutCancel(ctx), 0); err != nil {
 		w.o.Log.Info("dropping the claims failed: S3 will confirm the written buckets once", "err", err)

@@ -7,6 +7,41 @@
 // succeeds only once its purge or the claims have ended the former state on all nodes.
 //
 // A node without a lease takes only the writes on whose purges no reader relies (leaseless.go).
+//
+// # The purge after a write
+//
+// After a 5xx or a timeout, the node keeps its claim until the last repeated purge. After a 503 with the code SlowDown,
+// the node purges only once, because S3 does not go on with a request that it has throttled. That exception does not
+// apply to an error inside a response with the status 200.
+//
+// A write that sets tags or a lock also commits a soft purge whose id begins with "personal-" (personal.go). It tells
+// every node that the object's headers depend on the client's permissions.
+//
+// # Writes without a lease
+//
+// Package config/reliance decides whether a write needs a lease. If the write needs none, a node without a lease
+// records the purge in its journal, and responds at once. It still commits the purge later, because events depend on
+// it, and readers would too after a change of the settings.
+//
+// # A client that has left
+//
+// The node sends no write whose client has left, and logs the status 499 for it. It checks its lease and the client's
+// connection three times: at the start of the write, after the journal's sync, and when it has a connection to S3.
+//
+// The node polls the client's socket itself, because net/http notices a closed connection only after the body is read.
+// Even a poll can miss the close while unread bytes are ahead of it. The node therefore polls once more before it sends
+// the end of the body.
+//
+// If a write gives up on the journal (stalls.go), the sync goes on in the background, and its entry is deleted
+// afterwards.
+//
+// A write that the node has given up must not reach S3 later, so closing its socket discards the unsent bytes, also
+// after a crash (internal/origin/dialer/linger.go).
+//
+// # A write that is rejected
+//
+// If the origin of an exclusive bucket rejects a write with 412, 409, NoSuchKey or NoSuchUpload, the node invalidates
+// the object. It does not with auth.s3, where anybody could provoke these errors.
 package writes
 
 import (

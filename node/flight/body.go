@@ -78,6 +78,7 @@ type Body struct {
 	isFillFreed bool
 	// endsBeforeGap is true if EndBeforeGap has shortened the body, so that its reader will ask for the gap later.
 	endsBeforeGap bool
+	requestID     string // set only if endsBeforeGap is true
 	// sequential is true if the reader has read the preceding ranges of the object in order.
 	sequential bool
 	// openedBy records whether the reader started or joined the fetch of its first bytes. confirmedBy records whether
@@ -89,7 +90,7 @@ type Body struct {
 // Open returns a body when its first bytes are available. If the reader has read the preceding ranges of the version in
 // order, Open also starts to prefetch the bytes after p.
 func (t *Table) Open(ctx context.Context, p Part) (*Body, error) {
-	if !p.OnlyStored && t.AwaitInfoFetches(ctx, p.Key, p.Pin.Size, p.From, p.To) {
+	if !p.OnlyStored && t.node.AwaitBytes(ctx, p.Key, p.Pin.Size, p.From, p.To) {
 		p.Exact = true
 	}
 	b := &Body{
@@ -380,9 +381,9 @@ func (b *Body) Offset() int64 { return b.pos }
 // more than once.
 func (b *Body) Close() error {
 	b.release()
-	if b.endsBeforeGap && b.pos == b.part.To {
+	if b.endsBeforeGap && b.pos < b.part.To { // the reader has left, perhaps before it got the result
 		for _, f := range b.window.fetches {
-			f.holdForLater(b.arrived)
+			f.release(b.requestID)
 		}
 	}
 	b.window.close()

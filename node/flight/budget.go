@@ -27,6 +27,7 @@ type Budget struct {
 	mu       sync.Mutex
 	used     int64
 	byBucket map[string]*account // has entries only for the buckets that hold bytes or wait for bytes
+	unused   *account            // an empty account for the next bucket, which saves each small fetch an allocation
 }
 
 type account struct {
@@ -138,7 +139,9 @@ func (b *Budget) HalfFree() bool { return b.Held() <= b.max/2 }
 func (b *Budget) account(bucket string) *account {
 	a := b.byBucket[bucket]
 	if a == nil {
-		a = new(account)
+		if a, b.unused = b.unused, nil; a == nil {
+			a = new(account)
+		}
 		b.byBucket[bucket] = a
 	}
 	return a
@@ -161,6 +164,7 @@ func (b *Budget) grant() {
 		}
 		if a.held == 0 && len(a.waiting) == 0 {
 			delete(b.byBucket, bucket)
+			b.unused = a
 		}
 	}
 }

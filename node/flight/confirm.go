@@ -44,14 +44,16 @@ func (b *Body) Confirm(ctx context.Context) (asked bool, err error) {
 }
 
 // Confirm does the same as Body.Confirm, but for a reader that will open the part later. The caller limits the wait
-// through ctx.
-func (t *Table) Confirm(ctx context.Context, p Part) (asked bool, err error) {
+// through ctx. The fetch waits for that reader until Release is called with the same request ID.
+func (t *Table) Confirm(ctx context.Context, p Part, requestID string) (asked bool, err error) {
 	m := missing{
 		target: target{p.Key, p.Pin, p.PurgeMark}, ctx: ctx, s3: p.S3, from: p.From, to: p.To,
 		reader: p.Priority, mayLeaveEarly: p.MayLeaveEarly,
 	}
-	arrived := t.now()
-	return t.confirm(ctx, m, arrived, func(f *ChunkFetch, _ entry) { f.expect(arrived) })
+	return t.confirm(ctx, m, t.now(), func(f *ChunkFetch, _ entry) {
+		f.expect(requestID)
+		f.Leave()
+	})
 }
 
 // confirm joins or starts the fetch for the first missing bytes of m, and waits for S3's response. It calls the

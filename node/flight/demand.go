@@ -1,6 +1,7 @@
 package flight
 
 import (
+	"slices"
 	"time"
 
 	"rookery/internal/object"
@@ -12,20 +13,23 @@ import (
 
 // demand describes the readers of a fetch and the bytes that they need. Table.mu guards it.
 type demand struct {
-	readers   int       // the number of readers that have joined and not left
-	farthest  int64     // the highest offset that a reader has waited for
-	wanted    int64     // the highest offset up to which a reader wants read-ahead; see runsTo
-	expected  time.Time // when expect announced a future reader; zero if no reader is expected
-	isReached bool      // true once a reader has waited for the fetch's bytes
-	from, to  int64     // the smallest byte range that covers the ranges of all readers so far
-	isHerd    bool      // true if several readers have wanted the same bytes
+	readers   int           // the number of readers that have joined and not left
+	farthest  int64         // the highest offset that a reader has waited for
+	wanted    int64         // the highest offset up to which a reader wants read-ahead; see runsTo
+	expected  []placeholder // the readers that will come later, oldest first; they count among the readers
+	isReached bool          // true once a reader has waited for the fetch's bytes
+	from, to  int64         // the smallest byte range that covers the ranges of all readers so far
+	isHerd    bool          // true if several readers have wanted the same bytes
+}
+
+// placeholder stands for a reader that will request the fetch's bytes later, usually from another node.
+type placeholder struct {
+	requestID string // clients may choose it, so it need not be unique
+	added     time.Time
 }
 
 // addReader counts one more reader of the fetch. That reader must call Leave later. The caller holds Table.mu.
-func (f *ChunkFetch) addReader() {
-	f.demand.readers++
-	f.endExpecting()
-}
+func (f *ChunkFetch) addReader() { f.demand.readers++ }
 
 // Leave removes a reader from the fetch.
 func (f *ChunkFetch) Leave() {
@@ -33,41 +37,62 @@ func (f *ChunkFetch) Leave() {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	f.demand.readers--
+	f.holdForNextOpen()
 	if f.demand.readers == 0 {
 		f.watch.Priority.Set(object.KindAhead)
 		f.changed.raise()
 	}
 }
 
-// isAwaited reports whether a reader waits for the fetch's request, or may come for it.
-func (f *ChunkFetch) isAwaited() bool {
+// HasClients reports whether a reader waits for the fetch's request, or may come for it.
+func (f *ChunkFetch) HasClients() bool {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
 	return f.demand.readers > 0 || f.isHeld() && f.table.now().Before(f.heldUntil)
 }
 
-// expect keeps the fetch running for a reader that will come later. The caller must be a reader of the fetch, and it
-// stays in the reader count as a placeholder for the later reader. The placeholder is removed when a reader joins, or
-// after timing.ExpectFor on the node's clock. A held fetch needs no placeholder, so the caller leaves it.
-func (f *ChunkFetch) expect(arrived time.Time) {
-	if f.IsHeld() {
-		f.holdForLater(arrived)
-		f.Leave()
-		return
-	}
+// expect keeps the fetch running for a reader that will come later. It adds a placeholder to the readers, which stays
+// until Table.Release removes it. If that call never comes, the placeholder expires after timing.ExpectFor on the
+// node's clock.
+func (f *ChunkFetch) expect(requestID string) {
 	f.table.mu.Lock()
 	defer f.table.mu.Unlock()
-	f.endExpecting()
-	f.demand.expected = f.table.now()
+	f.addReader()
+	f.demand.expected = append(f.demand.expected, placeholder{requestID, f.table.now()})
 	f.changed.raise()
 }
 
-// endExpecting removes the placeholder for a future reader, if expect has added one to the reader count. The caller
-// holds Table.mu, and is a reader.
-func (f *ChunkFetch) endExpecting() {
-	if !f.demand.expected.IsZero() {
-		f.demand.expected = time.Time{}
-		f.demand.readers--
+// release removes one placeholder of a request, if the fetch has any.
+func (f *ChunkFetch) release(requestID string) {
+	f.table.mu.Lock()
+	i := slices.IndexFunc(f.demand.expected, func(p placeholder) bool { return p.requestID == requestID })
+	if i >= 0 {
+		f.demand.expected = slices.Delete(f.demand.expected, i, i+1)
+	}
+	f.table.mu.Unlock()
+	if i >= 0 {
+		f.Leave()
+	}
+}
+
+// Release records that a read of a version has ended, so that no fetch waits for it any longer. It undoes one call of
+// Table.Confirm or Body.EndBeforeGap with the same request ID.
+func (t *Table) Release(key object.Key, v object.Version, requestID string) {
+	t.mu.Lock()
+	fetches := slices.Clone(t.byKey[key.Hash()])
+	t.mu.Unlock()
+	for _, f := range fetches {
+		if f.pin.Version == v {
+			f.release(requestID)
+		}
+	}
+}
+
+// expirePlaceholders removes the placeholders that are older than timing.ExpectFor. The caller holds Table.mu.
+func (f *ChunkFetch) expirePlaceholders() {
+	d := &f.demand
+	for len(d.expected) > 0 && f.table.now().Sub(d.expected[0].added) >= timing.ExpectFor {
+		d.expected, d.readers = d.expected[1:], d.readers-1
 	}
 }
 
@@ -127,11 +152,9 @@ const (
 
 // nextAction decides what the fetch does after a chunk. The caller holds Table.mu.
 func (f *ChunkFetch) nextAction() action {
+	f.expirePlaceholders()
 	if f.isHeld() {
 		return f.actionIfHeld()
-	}
-	if !f.demand.expected.IsZero() && f.table.now().Sub(f.demand.expected) >= timing.ExpectFor {
-		f.endExpecting()
 	}
 	if f.demand.readers == 0 {
 		f.abandon()

@@ -9,7 +9,6 @@ import (
 	"rookery/internal/obs/trace"
 	"rookery/internal/purge"
 	"rookery/internal/retry"
-	"rookery/node/internal/timing"
 )
 
 // ChunkFetch reads consecutive blocks of one version for several readers. It uses a single GET unless the GET breaks
@@ -110,18 +109,16 @@ func newChunkFetch(t *Table, o order, end int64) *ChunkFetch {
 	if o.opened != nil {
 		purgeIndex, openTo = o.info.PurgeIndex, end
 	}
-	var heldUntil time.Time
 	if o.holds {
 		o.began = t.now()
-		heldUntil = o.began.Add(timing.HoldFor)
 	}
 	f := &ChunkFetch{
-		order: o, table: t, heldUntil: heldUntil,
+		order: o, table: t,
 		get: openGet{to: openTo, sent: o.answered}, demand: wanted,
 		supplier: object.SourceOrigin, purgeIndex: purgeIndex, next: o.first, end: end,
 	}
 	f.watch.SetOnlyGet(o.singleGet)
-	f.watch.Wait.Clients = f.isAwaited
+	f.watch.Wait.Clients = f
 	return f
 }
 

@@ -3,7 +3,6 @@ package flight
 import (
 	"context"
 	"io"
-	"time"
 
 	"rookery/internal/object"
 	"rookery/node/internal/timing"
@@ -40,13 +39,14 @@ func (f *ChunkFetch) actionIfHeld() action {
 	return endFetch
 }
 
-// holdForLater keeps a held fetch open for a reader that will ask for its bytes from another node. Only readers that
-// arrived soon after the GET count, because MinIO lets no upload replace an object while a GET of it is open.
-func (f *ChunkFetch) holdForLater(arrived time.Time) {
-	f.table.mu.Lock()
-	defer f.table.mu.Unlock()
-	if arrived.Sub(f.began) < timing.HoldFor {
-		f.heldUntil = f.table.now().Add(timing.ExpectFor)
+// holdForNextOpen keeps a held fetch open for a moment after a reader has left. Only readers that leave soon after the
+// GET count, because MinIO lets no upload replace an object while a GET of it is open. The caller holds Table.mu.
+func (f *ChunkFetch) holdForNextOpen() {
+	if !f.isHeld() {
+		return
+	}
+	if now := f.table.now(); now.Sub(f.began) < timing.ShareFor {
+		f.heldUntil = now.Add(timing.HoldFor)
 	}
 }
 

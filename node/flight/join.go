@@ -135,7 +135,7 @@ func (t *Table) startFor(m *missing, from, to int64) (*ChunkFetch, error) {
 
 // underWay returns the ranges of m's version that fetches in progress have yet to deliver. The caller holds mu.
 func (t *Table) underWay(m *missing) (all spans) {
-	for _, f := range t.byKey[m.key.Hash()].chunks {
+	for _, f := range t.byKey[m.key.Hash()] {
 		if f.pin.Version == m.pin.Version && f.isComing(m.mark) {
 			all = append(all, span{f.next, f.end})
 		}
@@ -189,11 +189,4 @@ func (t *Table) findFetch(v versionKey, mark object.PurgeIndex, offset int64) *C
 // isFetched reports whether a fetch in progress has already passed the byte at offset. The caller holds mu.
 func (t *Table) isFetched(v versionKey, mark object.PurgeIndex, offset int64) bool {
 	return t.find(v, func(f *ChunkFetch) bool { return f.first <= offset && offset < f.next && !f.isDead(mark) }) != nil
-}
-
-// HasBegun reports whether a fetch in progress began with the first byte of a version.
-func (t *Table) HasBegun(key object.Key, v object.Version) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.find(versionKey{key.Hash(), v}, func(f *ChunkFetch) bool { return f.first == 0 }) != nil
 }

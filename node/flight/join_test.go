@@ -14,11 +14,13 @@ import (
 
 	"rookery/internal/object"
 	"rookery/internal/purge"
+	"rookery/internal/retry"
 	"rookery/store"
 )
 
 // testOrigin records GETs. It refuses them, answers them with zeros, or does not answer.
 type testOrigin struct {
+	retry.Origin     // nil, because fetches send no HEADs
 	refuses, answers bool
 
 	mu   sync.Mutex
@@ -43,7 +45,10 @@ func (o *testOrigin) Get(ctx context.Context, f object.Fetch, a object.Attempt) 
 // testNode is a node without purges, hot set or former owners.
 type testNode struct{}
 
+func (testNode) AwaitBytes(context.Context, object.Key, int64, int64, int64) bool { return false }
+
 func (testNode) PurgeMark(object.Key, *object.Info) object.PurgeIndex { return object.PurgeIndex{} }
+func (testNode) VerifyLater(object.Key, object.Pin, *object.Info)     {}
 func (testNode) EndDamaged(object.Key, object.Version, object.Field)  {}
 func (testNode) DropInfo(object.Key, object.Version)                  {}
 func (testNode) KeepHot(object.Key, *object.Info, []byte, uint64)     {}
@@ -76,8 +81,11 @@ func newTestTable(t *testing.T) (*Table, *testOrigin, missing) {
 	origin := new(testOrigin)
 	return table, origin, missing{
 		ctx: ctx,
-		s3:  &S3{Getter: origin, Retries: NewRetries(Retry{}, "b", time.Now, set), Context: ctx, FormerBytes: set.NewCounter("former")},
-		to:  testSize,
+		s3: &S3{
+			Origin: origin, Retries: NewRetries(ctx, Retry{}, "b", time.Now, set), Context: ctx,
+			FormerBytes: set.NewCounter("former"),
+		},
+		to: testSize,
 		target: target{
 			key: object.Key{Bucket: "b", Name: "k"},
 			pin: object.Pin{Version: object.VersionOf(`"x"`, testSize), Size: testSize, ETag: `"x"`},
@@ -154,7 +162,7 @@ func TestRunLooksIntoStoreFirst(t *testing.T) {
 		origin.refuses = true
 		m.store(t, table)
 		f := newChunkFetch(table, order{target: m.target, ctx: m.ctx, version: m.version(), s3: m.s3}, testSize)
-		if err := f.fetchChunks(); err != nil {
+		if err := f.fetchChunks(&stream{fetch: f, offset: f.first}); err != nil {
 			t.Error(err)
 		}
 		if len(origin.gets) != 0 {

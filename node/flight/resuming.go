@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"sync/atomic"
 
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
@@ -29,13 +28,12 @@ type Unstored struct {
 // ctx, and closing it closes u.Body.
 func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 	own, cancel := context.WithCancel(trace.Detach(s.Context, ctx))
-	r := &resuming{Unstored: u, reader: ctx, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel), endGet: func() {}}
-	r.s3 = s.Under(&r.watch)
-	r.s3.Context = own
+	r := &resuming{Unstored: u, s3: s, reader: ctx, ctx: own, cancel: cancel, unwatch: context.AfterFunc(ctx, cancel)}
 	r.watch.Priority.Set(u.Priority.Kind())
 	r.watch.Priority.Replace(object.KindFirst, object.KindRest)
 	if u.Body != nil {
-		r.watch.BeginBody(s.Retries, func() { r.isStopped.Store(true) }, nil)
+		r.request = s.NewRequest(own)
+		r.watch.BeginBody(own, r.request, nil, u.To-u.From)
 	}
 	return r
 }
@@ -43,19 +41,19 @@ func (s *S3) Resuming(ctx context.Context, u Unstored) io.ReadCloser {
 // resuming is the body that Resuming returns. From is the offset of its next byte, and Body is nil between two GETs.
 type resuming struct {
 	Unstored
-	reader   context.Context
-	s3       *S3 // s3.Context also ends when the reader's context ends
-	cancel   func()
-	unwatch  func() bool
-	endGet   func() // cancels the GET that Body belongs to
+	s3      *S3
+	reader  context.Context
+	ctx     context.Context // ends with the reader's context, and when the node closes
+	cancel  func()
+	unwatch func() bool
+	// request is the GET that Body comes from. The initial body has only a placeholder. Cancelling a placeholder does
+	// not interrupt a read, so each read checks it first.
+	request  *retry.Request
 	watch    retry.Watch
 	slot     object.Slot // Body's place among the limited connections to S3; may be nil
 	withdraw func()      // between two reads, stops offering the slot to other requests (see offerSlot); may be nil
-	// isStopped is set when the Watch finds that the body passed to Resuming has stalled. The Watch cannot cancel that
-	// body's request, so the next read checks this flag and drops the body.
-	isStopped atomic.Bool
-	failures  retry.Failures
-	err       error
+	failures retry.Failures
+	err      error
 }
 
 // Read implements io.Reader.
@@ -90,10 +88,10 @@ func (r *resuming) keepSlot() {
 }
 
 func (r *resuming) open() error {
-	g, err := r.s3.Part(r.s3.Context, object.Fetch{Key: r.Key, From: r.From, To: r.To}, r.Pin, object.Attempt{})
+	g, err := r.s3.part(r.ctx, object.Fetch{Key: r.Key, From: r.From, To: r.To}, r.Pin, &r.watch, object.Attempt{})
 	if err == nil {
-		r.Body, r.endGet, r.slot = g.Body, g.cancel, g.Slot
-		r.watch.BeginBody(r.s3.Retries, g.cancel, nil)
+		r.Body, r.request, r.slot = g.Body, g.request, g.Slot
+		r.watch.BeginBody(r.ctx, g.request, nil, g.Length)
 	}
 	return err
 }
@@ -101,7 +99,7 @@ func (r *resuming) open() error {
 // readBody reads the open body once. It returns either bytes or an error, never both, so that a retry does not delay
 // bytes that have already arrived.
 func (r *resuming) readBody(p []byte) (int, error) {
-	if r.isStopped.Swap(false) {
+	if r.request.Fetched == nil && r.request.IsCanceled() {
 		return 0, context.Canceled
 	}
 	r.watch.Reading()
@@ -128,7 +126,7 @@ func (r *resuming) retry(err error) error {
 		r.Key.Version, r.VersionID = r.VersionID, ""
 		return nil
 	}
-	if err = r.s3.Resume(r.s3.Context, &r.watch, &r.failures, err); r.reader.Err() != nil {
+	if err = r.s3.Resume(r.ctx, &r.watch, &r.failures, err); r.reader.Err() != nil {
 		return r.reader.Err()
 	}
 	return AsOrigin(err)
@@ -136,9 +134,11 @@ func (r *resuming) retry(err error) error {
 
 func (r *resuming) closeBody() {
 	if r.Body != nil {
-		r.watch.End(false)
-		r.Body.Close()
-		r.endGet()
+		r.watch.EndBody(false)
+		if r.request.Fetched == nil {
+			r.Body.Close()
+		}
+		r.request.Close()
 		r.Body, r.slot = nil, nil
 	}
 }

@@ -104,7 +104,7 @@ func (f *ChunkFetch) pauseIfAhead(isLong bool) (wake <-chan struct{}, isExpectin
 		f.enter(idle)
 		f.changed.raise()
 	}
-	return f.changed.next(), !f.demand.expected.IsZero() || f.isHeld()
+	return f.changed.next(), len(f.demand.expected) > 0 || f.isHeld()
 }
 
 // finish ends the fetch, removes it from the table, and wakes its readers.

@@ -2,6 +2,7 @@ package flight
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -30,8 +31,7 @@ type stream struct {
 	sum       *object.Checksum
 	isDamaged bool // the object's bytes contradict sum
 
-	hedges *retry.Hedges[*Get] // the hedges of the open body; nil if it cannot be hedged
-	skip   int64               // how many bytes of a hedge to discard, because the slow GET has delivered them
+	skip int64 // how many bytes of a hedge to discard, because the slow GET has delivered them
 }
 
 func (s *stream) close() {
@@ -45,7 +45,7 @@ func (s *stream) closeBody() (replacement *Get) {
 	if s.body == nil {
 		return nil
 	}
-	replacement = s.endWatch()
+	replacement = getOf(s.fetch.watch.EndBody(s.offset == s.end))
 	s.body.Close()
 	s.body, s.hasPaused, s.skip = nil, false, 0
 	s.fetch.endBody()
@@ -56,10 +56,44 @@ func (s *stream) closeBody() (replacement *Get) {
 func (s *stream) use(g *Get, supplier object.Source, sent time.Time) {
 	s.body, s.supplier = g, supplier
 	s.fetch.get.readTo.Store(s.offset)
-	if supplier == object.SourceOrigin && !g.isGathered {
-		s.watchBody()
+	if supplier == object.SourceOrigin {
+		s.fetch.watch.BeginBody(s.fetch.ctx, g.request, s, s.end-s.offset)
 	}
 	s.fetch.beginBody(supplier, s.end, g.Socket, sent)
+}
+
+// BeginHedge implements retry.Body. A GET for an object without a strong ETag cannot be hedged, so new readers start
+// another fetch instead.
+func (s *stream) BeginHedge() (call retry.Call, ok bool) {
+	f := s.fetch
+	if f.singleGet {
+		f.isGivenUp.Store(true)
+		return call, false
+	}
+	f.get.unanswered.Add(1)
+	rest := object.Fetch{Key: f.key, From: min(f.get.readTo.Load(), s.end-1), To: s.end}
+	a := object.Attempt{Priority: &f.watch.Priority, Motive: f.infoMotive}
+	return retry.Call{Origin: f.s3.Origin, Fetch: pinned(rest, f.pin), Attempt: a}, true
+}
+
+// EndHedge implements retry.Body. If S3 no longer has the version, the slow GET continues for its current readers.
+func (s *stream) EndHedge(fetch object.Fetch, response *object.Fetched, err error) bool {
+	f, t := s.fetch, s.fetch.table
+	if err == nil {
+		err = checkPart(response, fetch, f.pin)
+	}
+	isGone := errors.Is(asGone(err), object.ErrGone)
+	if isGone {
+		t.node.DropInfo(f.key, f.pin.Version)
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if isGone {
+		f.outlive(t.now())
+	}
+	f.get.unanswered.Add(-1)
+	f.changed.raise()
+	return err == nil
 }
 
 // read reads at least one byte, or returns an error. It retries failed requests.
@@ -153,7 +187,7 @@ func (s *stream) open() error {
 		sent := t.now()
 		a := object.Attempt{Motive: cmp.Or(f.motive(s.offset), f.infoMotive)}
 		fetch := object.Fetch{Key: f.key, From: s.offset, To: s.end, OnRefusal: new(f.refuse)}
-		body, err := f.s3.Under(&f.watch).Part(f.ctx, fetch, f.pin, a)
+		body, err := f.s3.part(f.ctx, fetch, f.pin, &f.watch, a)
 		if err == nil {
 			s.use(body, object.SourceOrigin, sent)
 		} else if err := s.retry(err); err != nil {

@@ -30,11 +30,18 @@ type Node interface {
 	// has applied. Bytes that were fetched before that purge must not be used. If info is nil, purges by tag are
 	// ignored.
 	PurgeMark(key object.Key, info *object.Info) object.PurgeIndex
+	// AwaitBytes waits, for at most timing.PrecautionWait, while a GET that names no version is about to deliver some
+	// of the bytes [from, to), but has no chunk fetch yet. size is the object's. hasOtherRanges is true if such GETs
+	// for other ranges are in progress. The caller then fetches only its own range, so as not to fetch theirs again.
+	AwaitBytes(ctx context.Context, key object.Key, size, from, to int64) (hasOtherRanges bool)
 	// DropInfo tells the node to stop using the info of a version that S3 has refused to send.
 	DropInfo(key object.Key, v object.Version)
 	// EndDamaged tells the node that a version's bytes contradict the checksum in the field sum. When it returns, new
 	// readers no longer get the bytes that were stored.
 	EndDamaged(key object.Key, v object.Version, sum object.Field)
+	// VerifyLater tells the node that a fetch has stored bytes without comparing them with the object's checksum. info
+	// is nil unless this node owns the key.
+	VerifyLater(key object.Key, pin object.Pin, info *object.Info)
 	// KeepHot offers a complete small object to the hot set (the cache in memory), which then owns body. The argument
 	// changes is the key's change count when the info was stored; see Whole.Changes.
 	KeepHot(key object.Key, info *object.Info, body []byte, changes uint64)
@@ -63,13 +70,7 @@ type Options struct {
 	Transitions *machine.Counts
 }
 
-// requests are the requests to S3 that are under way for one key, the oldest first.
-type requests struct {
-	infos  []InfoFetch // the info fetches; existing elements never change, so reading them needs no lock
-	chunks []*ChunkFetch
-}
-
-// Table holds all requests to S3 that are under way, by key. A reader that needs bytes joins the fetch that covers
+// Table holds all chunk fetches that are under way, by key. A reader that needs bytes joins the fetch that covers
 // them, or starts one. Safe for concurrent use.
 type Table struct {
 	node        Node
@@ -87,7 +88,7 @@ type Table struct {
 
 	mu       sync.Mutex // guards the fields below, and the fields of ChunkFetch that name Table.mu as their guard
 	closed   bool
-	byKey    map[object.Hash]requests
+	byKey    map[object.Hash][]*ChunkFetch
 	unstored unstored
 	// behind is the memory, in bytes, of the buffers that are queued for the disk and that their fetches no longer wait
 	// for (the state leftBehind). See fill.weight.
@@ -108,7 +109,7 @@ func New(o Options) *Table {
 		herds:       cache.LRU[versionKey, time.Time]{Max: maxHerds},
 		skipped:     cache.LRU[position, skip]{Max: maxSkipped},
 		sequences:   sequences{reads: cache.LRU[position, int]{Max: maxSequences}},
-		transitions: o.Transitions, byKey: make(map[object.Hash]requests),
+		transitions: o.Transitions, byKey: make(map[object.Hash][]*ChunkFetch),
 	}
 }
 
@@ -121,22 +122,12 @@ func (t *Table) Close() {
 	t.work.Wait()
 }
 
-// put replaces the requests of a key. The caller holds mu.
-func (t *Table) put(key object.Hash, r requests) {
-	if len(r.infos)+len(r.chunks) == 0 {
-		delete(t.byKey, key)
-	} else {
-		t.byKey[key] = r
-	}
-}
-
 // add puts a fetch into the table. The caller holds mu.
 func (t *Table) add(f *ChunkFetch) error {
 	if t.closed || t.ctx.Err() != nil {
 		return ErrClosed
 	}
-	r := t.byKey[f.version.key]
-	t.put(f.version.key, requests{r.infos, append(r.chunks, f)})
+	t.byKey[f.version.key] = append(t.byKey[f.version.key], f)
 	t.inProgress++
 	return nil
 }
@@ -154,10 +145,12 @@ func (t *Table) start(f *ChunkFetch) error {
 // version's bytes. Fetches of the same version that had handed later bytes to parallel GETs then take these bytes back
 // (see outlive). The caller holds mu.
 func (t *Table) remove(f *ChunkFetch) {
-	r := t.byKey[f.version.key]
-	r.chunks = slices.DeleteFunc(r.chunks, func(o *ChunkFetch) bool { return o == f })
-	t.put(f.version.key, r)
-	for _, other := range r.chunks {
+	key := f.version.key
+	others := slices.DeleteFunc(t.byKey[key], func(o *ChunkFetch) bool { return o == f })
+	if t.byKey[key] = others; len(others) == 0 {
+		delete(t.byKey, key)
+	}
+	for _, other := range others {
 		if other.version == f.version && other.isSplit && errors.Is(f.err, object.ErrGone) {
 			other.outlive(t.now())
 		}
@@ -167,7 +160,7 @@ func (t *Table) remove(f *ChunkFetch) {
 
 // find returns the first fetch of a version that matches, or nil. The caller holds mu.
 func (t *Table) find(v versionKey, matches func(*ChunkFetch) bool) *ChunkFetch {
-	for _, f := range t.byKey[v.key].chunks {
+	for _, f := range t.byKey[v.key] {
 		if f.version == v && matches(f) {
 			return f
 		}
@@ -177,10 +170,9 @@ func (t *Table) find(v versionKey, matches func(*ChunkFetch) bool) *ChunkFetch {
 
 // Load is a snapshot of a table's use of resources.
 type Load struct {
-	Fetches     int   // the number of chunk fetches in progress
-	InfoFetches int   // the number of info fetches in progress
-	Readers     int   // the number of readers, summed over all chunk fetches
-	Bytes       int64 // memory of chunks that are being fetched, or could not be stored
+	Fetches int   // the number of chunk fetches in progress
+	Readers int   // the number of readers, summed over all chunk fetches
+	Bytes   int64 // memory of chunks that are being fetched, or could not be stored
 }
 
 // HalfFree reports whether at least half of the memory for chunks is free.
@@ -191,9 +183,8 @@ func (t *Table) Load() Load {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l := Load{Fetches: t.inProgress, Bytes: t.budget.Held()}
-	for _, r := range t.byKey {
-		l.InfoFetches += len(r.infos)
-		for _, f := range r.chunks {
+	for _, fetches := range t.byKey {
+		for _, f := range fetches {
 			l.Readers += f.demand.readers
 		}
 	}
@@ -239,6 +230,3 @@ func (g *Gate) Enter() error {
 
 // Leave ends a wait that Enter has admitted.
 func (g *Gate) Leave() { g.waiting.Add(-1) }
-
-// Resume counts a read again that has left early, so that its own call of Leave is balanced.
-func (g *Gate) Resume() { g.waiting.Add(1) }

@@ -13,17 +13,21 @@ var ErrPurged = errors.New("the object was purged during the fetch")
 
 // Fetch reads all chunks of the fetch. Then it removes the fetch from the table and wakes its readers.
 func (f *ChunkFetch) Fetch() {
-	err := f.fetchChunks()
+	s := &stream{fetch: f, offset: f.first}
+	err := f.fetchChunks(s)
 	f.span.End(err)
 	if errors.Is(err, object.ErrGone) {
 		f.table.node.DropInfo(f.key, f.pin.Version)
 	}
 	f.finish(err)
+	isVerified := s.sum != nil && s.offset == f.pin.Size
+	if s.offset > f.first && !isVerified {
+		f.table.node.VerifyLater(f.key, f.pin, f.info)
+	}
 }
 
 // fetchChunks reads the chunks one after the other, for the store and for waiting readers.
-func (f *ChunkFetch) fetchChunks() error {
-	s := &stream{fetch: f, offset: f.first}
+func (f *ChunkFetch) fetchChunks(s *stream) error {
 	defer s.close()
 	if f.opened != nil {
 		s.end = f.opened.Offset + f.opened.Length

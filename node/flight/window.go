@@ -85,15 +85,18 @@ func (b *Body) hesitate() error {
 // It does so only if the body begins with stored bytes, and the reader has asked for all remaining bytes. EndBeforeGap
 // is meant for a reader on another node. The socket buffers to that node absorb several MiB that the node's client may
 // never read, so without the shortening the gap might be fetched for nothing. The other node requests the rest when its
-// client reaches the gap.
-func (b *Body) EndBeforeGap() int64 {
+// client reaches the gap. The body's fetches wait for that request until Table.Release is called with requestID.
+func (b *Body) EndBeforeGap(requestID string) int64 {
 	p := &b.part
 	if b.window.isOpen || p.Consumed > 0 {
 		return p.To
 	}
 	gap := b.table.storedEnd(&b.target, b.pos, p.To)
 	if gap > b.pos && p.To >= object.ExtentEnd(gap, p.Pin.Size) && p.To-gap > minWindow {
-		p.To, b.endsBeforeGap = gap, true
+		p.To, b.endsBeforeGap, b.requestID = gap, true, requestID
+		for _, f := range b.window.fetches {
+			f.expect(requestID)
+		}
 	}
 	return p.To
 }

@@ -22,7 +22,7 @@ export const hasToken = () => sessionStorage.getItem(stored) !== null;
 export const setToken = (token) => sessionStorage.setItem(stored, token);
 export const dropToken = () => sessionStorage.removeItem(stored);
 
-async function request(method, path, query, body, isFile) {
+async function request(method, path, query, body) {
   const address = query ? `${path}?${new URLSearchParams(query)}` : path;
   const headers = { Authorization: `Bearer ${sessionStorage.getItem(stored) ?? ""}` };
   const seconds = pathsWithS3.includes(path) ? timeoutWithS3 : timeout;
@@ -31,7 +31,7 @@ async function request(method, path, query, body, isFile) {
   let answer;
   try {
     response = await fetch(address, { method, headers, signal, body: body && JSON.stringify(body), cache: "no-store", credentials: "omit" });
-    answer = await (isFile && response.ok ? response.blob() : response.json());
+    answer = await response.json();
   } catch (error) {
     if (signal.aborted) {
       throw new Failure(0, `The node has not answered for ${seconds} seconds.`);
@@ -44,8 +44,7 @@ async function request(method, path, query, body, isFile) {
   return answer;
 }
 
-// get, post and remove return the decoded JSON, and getFile a Blob. They throw a Failure.
+// get, post and remove return the decoded JSON. They throw a Failure.
 export const get = (path, query) => request("GET", path, query);
-export const getFile = (path, query) => request("GET", path, query, undefined, true);
 export const post = (path, body) => request("POST", path, null, body);
 export const remove = (path) => request("DELETE", path);

@@ -31,6 +31,11 @@ async function login(event) {
   event.preventDefault();
   const field = byId("token");
   say(byId("login-error"), "");
+  if (/[^ -~]/.test(field.value.trim())) { // the browser cannot send it in a header
+    say(byId("login-error"), "The token has a character that is not printable ASCII, and may be invisible. Copy it again.");
+    field.select();
+    return;
+  }
   setToken(field.value.trim());
   try {
     await get("admin/cluster");
@@ -127,7 +132,10 @@ async function refresh() {
 }
 
 byId("login-form").addEventListener("submit", login);
-byId("logout").addEventListener("click", () => logout(""));
+byId("logout").addEventListener("click", () => {
+  history.replaceState(null, "", `#${current}`); // the rest of the address has names that the next token may not see
+  logout("");
+});
 byId("skip").addEventListener("click", (event) => {
   event.preventDefault(); // the address names the page and what it shows
   byId(`${current}-title`).focus();
@@ -144,7 +152,7 @@ document.addEventListener("visibilitychange", () => {
   refresh();
 });
 window.addEventListener("hashchange", () => {
-  if (hasToken() && current && Object.hasOwn(pages, route().page)) {
+  if (hasToken() && current) {
     open();
     window.scrollTo(0, 0);
     byId(`${current}-title`).focus();

@@ -1,7 +1,7 @@
 // Turns the counts of the admin API into figures that do not overlap.
 
 /** The names of the ways in which a read is answered, in the order in which the page shows them. */
-export const answerNames = { hot: "Memory", disk: "Disk", peer: "Other node", origin: "S3", confirmed: "Confirmed by S3", redis: "Redis" };
+export const answerNames = { hot: "Memory", disk: "Disk", peer: "Other node", origin: "S3", confirmed: "Revalidated", redis: "Redis" };
 
 /** @typedef {keyof typeof answerNames} Answer */
 /** @typedef {Record<Answer | "hits" | "reads" | "requests" | "lists" | "writes" | "errors", number>} Counts */

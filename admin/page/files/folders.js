@@ -33,8 +33,9 @@ export const isShown = (bucket, prefix) => listing?.bucket === bucket && listing
  * open shows the first page of the names with a prefix, or the buckets if bucket is "".
  * @param {string} bucket
  * @param {string} prefix
+ * @param {Promise<unknown>} [after] delays the request
  */
-export async function open(bucket, prefix) {
+export async function open(bucket, prefix, after) {
   listing = bucket ? { bucket, prefix, pages: [], began: new Date(), isLoading: false } : null;
   byId("folder-path").replaceChildren(...path(bucket, prefix));
   showWarnings(byId("folder-warnings"));
@@ -43,18 +44,21 @@ export async function open(bucket, prefix) {
   showBuckets();
   if (listing) {
     fill(byId("folder-rows"), [], "Asking S3…");
-    await load(listing);
+    await load(listing, 0, after);
   }
 }
 
-/** reload requests the pages on the screen again, because what is cached may have changed. */
-export async function reload() {
+/**
+ * reload requests the pages on the screen again, because what is cached may have changed.
+ * @param {Promise<unknown>} [after] delays the request
+ */
+export async function reload(after) {
   if (!listing) {
     return;
   }
   const shown = listing.pages.length;
   listing = { ...listing, pages: [], began: new Date() };
-  await load(listing, shown);
+  await load(listing, shown, after);
 }
 
 /**
@@ -94,9 +98,11 @@ function path(bucket, prefix) {
  * load adds the next page to a listing.
  * @param {Listing} to
  * @param {number} [leastPages] further pages are added until the listing has so many
+ * @param {Promise<unknown>} [after] delays the request
  */
-async function load(to, leastPages = 0) {
+async function load(to, leastPages = 0, after = undefined) {
   to.isLoading = true;
+  await after;
   const query = { bucket: to.bucket, prefix: to.prefix, page: to.pages.at(-1)?.next ?? "", cached: true };
   /** @type {Folder | Failure} */
   const page = await get("admin/objects", query).catch((failure) => failure);
@@ -105,7 +111,7 @@ async function load(to, leastPages = 0) {
   }
   to.isLoading = false;
   if (page instanceof Failure) {
-    const hint = page.status === 403 ? " If it may list a folder further down, enter its name above and choose Browse." : "";
+    const hint = page.status === 403 ? " If it may list a longer prefix, enter it above and choose Browse." : "";
     showWarnings(byId("folder-warnings"), [`${page.message.replace(/\.$/, "")}.${hint}`]);
     fill(byId("folder-rows"), rowsOf(to), "Nothing can be shown.");
     say(byId("folder-count"), "");

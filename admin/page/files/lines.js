@@ -31,7 +31,7 @@ function noted(value, ...notes) {
 export function lineRow(line) {
   const longPhases = phases.filter(([key]) => line[key] > 0 && line[key] >= line.duration_ms / 10);
   const shown = row(
-    noted(name(`${line.method} ${line.path ?? `${line.bucket}/${line.key}`}`), line.range),
+    noted(name(`${line.list ? "LIST" : line.method} ${line.path ?? `${line.bucket}/${line.key}`}`), line.range),
     clock.format(new Date(line.time)),
     noted(line.node),
     noted(line.client ? name(line.client) : "–", line.issuer, line.remote),

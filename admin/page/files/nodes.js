@@ -3,7 +3,7 @@ import { get } from "./api.js";
 import { byId, el, fill, heads, row, withCode } from "./dom.js";
 import { showFeatures } from "./features.js";
 import { showFollowed } from "./followed.js";
-import { bytes, count, decimal, share } from "./format.js";
+import { bytes, count, decimal, share, time } from "./format.js";
 import { showReserves } from "./reserves.js";
 import { ratesOf } from "./traffic.js";
 
@@ -11,9 +11,9 @@ const name = (text) => el("span", { class: "name" }, text);
 const names = (list) => (list.length > 0 ? list.join(", ") : "none");
 
 // refresh shows the members, the council and the state of S3.
-export async function refresh(nodes) {
+export async function refresh(nodes, { stopped = [] }) {
   byId("nodes-head").replaceChildren(...heads("Node", "State", "Lease", ["Requests/s"], ["Sent/s"], ["Disk in use"], ["Memory in use"], "Zone", "Version"));
-  fill(byId("nodes-rows"), nodes.flatMap(nodeRows), "There are no nodes.");
+  fill(byId("nodes-rows"), [...nodes.flatMap(nodeRows), ...stopped.map(stoppedRow)], "There are no nodes.");
   showReserves(nodes);
   showFeatures(nodes);
   showFollowed(nodes);
@@ -44,6 +44,9 @@ function nodeRows(n) {
   return rows;
 }
 
+const stoppedRow = (n) =>
+  row(el("span", { class: "node" }, n.name), `stopped on ${time(n.at)}`, "–", ...Array(4).fill(["–"]), n.zone || "–", "–");
+
 // load returns the cells for a node's requests and throughput.
 function load(node) {
   const rates = ratesOf(node);
@@ -55,20 +58,34 @@ const used = (store) => `${bytes(store.used_bytes)} of ${bytes(store.capacity_by
 // bucketsOf returns the buckets that any node has.
 export const bucketsOf = (nodes) => [...new Set(nodes.flatMap((n) => n.status?.s3.map((b) => b.bucket) ?? []))].sort();
 
+// stateOfS3 says how a bucket's S3 has responded to the nodes in the last minute.
 function stateOfS3(nodes, bucket) {
-  const faults = nodes.flatMap((n) => (n.status?.s3 ?? []).filter((b) => b.bucket === bucket).flatMap((b) => {
-    if (b.refused) {
-      return [`refuses the credentials of ${n.name}: ${b.refused}`];
-    }
-    if (b.fault) {
-      return [`${n.name} cannot read it: ${b.fault}`];
-    }
-    if (b.denies_reads) {
-      return [`denies nearly all misses of ${n.name}`];
-    }
-    return b.healthy ? [] : [`does not answer ${n.name}, which serves only cached objects`];
-  }));
-  return faults.length > 0 ? el("span", { class: "bad" }, faults.join("; ")) : el("span", { class: "good" }, "available");
+  const all = nodes.flatMap((n) => (n.status?.s3 ?? []).filter((b) => b.bucket === bucket).map((b) => ({ node: n.name, ...b })));
+  const faults = all.map(faultOfS3).filter(Boolean);
+  if (faults.length > 0) {
+    return el("span", { class: "bad" }, faults.join("; "));
+  }
+  if (all.some((b) => b.state === "available")) {
+    return el("span", { class: "good" }, "available");
+  }
+  const last = Math.max(...all.map((b) => Date.parse(b.last_response) || 0));
+  return el("span", { class: "note" }, last > 0 ? `unknown: its last response was at ${time(last)}` : "unknown: no response so far");
+}
+
+function faultOfS3(b) {
+  if (b.refused) {
+    return `refuses the credentials of ${b.node}: ${b.refused}`;
+  }
+  if (b.fault) {
+    return `${b.node} cannot read it: ${b.fault}`;
+  }
+  if (b.denies_reads) {
+    return `has denied nearly all misses of ${b.node}`;
+  }
+  if (!b.healthy) {
+    return `does not answer ${b.node}, which serves only cached objects`;
+  }
+  return b.state === "failing" ? `the last request of ${b.node} has failed` : "";
 }
 
 export function init() {}

@@ -27,7 +27,7 @@ async function showHottest() {
   const hot = await get("admin/cache/hottest", bucket ? { bucket } : undefined);
   const notes = hot.missing.map((m) => `The reads of ${m.node} are missing: ${m.reason}.`);
   if (hot.hidden.length > 0) {
-    notes.push(`Your token may not list ${hot.hidden.join(", ")}, so their names are hidden.`);
+    notes.push(`Your token may not list ${hot.hidden.join(", ")}, so their keys are hidden.`);
   }
   say(byId("hottest-notice"), notes.join(" "));
   fill(byId("hottest-keys"), hot.keys.map((entry) =>
@@ -55,17 +55,16 @@ export function enter(params) {
   if (selected) {
     say(byId("found-name"), `${bucket}/${name}`);
     byId("found-actions").replaceChildren(el("a", { href: objectLink(bucket, name) }, "Link to this object"), purgeButton(bucket, { key: name }));
-    showObject();
-  }
-  if (selected && folders.isShown(bucket, prefix)) {
-    folders.reload(); // the pages that were added stay, and the object's row agrees with its card
+    // The pages that were added to the folder stay, and the object's row agrees with its card.
+    showObject(folders.isShown(bucket, prefix) ? folders.reload : (after) => folders.open(bucket, prefix, after));
   } else {
     folders.open(bucket, prefix);
   }
 }
 
-// showObject shows the copies of the selected object, and then the node's explanation, for which S3 may be asked.
-async function showObject() {
+// showObject shows the selected object, and lists its folder by calling list. A list ends an outdated version in the
+// cache. So it is sent after the explanation, which is then requested again.
+async function showObject(list) {
   const object = selected;
   say(byId("found-text"), "Asking the nodes…");
   say(byId("found-time"), "");
@@ -73,31 +72,27 @@ async function showObject() {
   byId("found-reasons").replaceChildren();
   byId("found-details").replaceChildren();
   const request = (path) => get(path, { key: `${object.bucket}:${object.name}` }).catch((failure) => failure);
-  const v = await request("admin/cache/copies");
+  const first = request("admin/cache/explain");
+  const listed = list(first);
+  const { change } = await first;
+  const why = await (change ? listed.then(() => request("admin/cache/explain")) : first);
+  const v = why instanceof Failure ? why : await request("admin/cache/copies");
   if (object !== selected) {
     return;
   }
   if (v instanceof Failure) {
-    say(byId("found-text"), v.message);
+    say(byId("found-text"), `It is unknown what is cached. ${v.message}`);
     return;
   }
   say(byId("found-time"), `Looked up on ${time(new Date())}.`);
-  const held = v.copies.filter((c) => c.held);
-  const best = held.find((c) => c.node === v.owner) ?? held[0];
-  byId("found-details").replaceChildren(facts(v, best?.held, {}), copiesTable(v));
-  const why = await request("admin/cache/explain");
-  if (object !== selected) {
-    return;
-  }
-  if (why instanceof Failure) {
-    say(byId("found-text"), `It is unknown what is cached. ${why.message}`);
-    return;
-  }
   say(byId("found-text"), why.text);
-  showWarnings(byId("found-warnings"), why.warnings);
-  const findings = [...why.next_reads, ...why.reasons];
-  byId("found-reasons").replaceChildren(...findings.map((finding) => el("li", null, ...withCode(finding.text))));
-  byId("found-details").firstChild.replaceWith(facts(v, best?.held, why.headers));
+  showWarnings(byId("found-warnings"), [change, ...(why.warnings ?? [])].filter(Boolean));
+  const findings = new Set([...why.next_reads, ...why.reasons].map((finding) => finding.text)); // equal predictions show once
+  byId("found-reasons").replaceChildren(...[...findings].map((text) => el("li", null, ...withCode(text))));
+  const copies = why.state === "none" ? v.copies.map(({ node, reason }) => ({ node, reason })) : v.copies; // no read gets them
+  const held = copies.filter((c) => c.held);
+  const best = held.find((c) => c.node === v.owner) ?? held[0];
+  byId("found-details").replaceChildren(facts(v, best?.held, why.headers), copiesTable({ ...v, copies }));
 }
 
 const progress = new Progress((text, state) => {
@@ -114,7 +109,7 @@ function purgeButton(bucket, scope) {
       byId("objects-purge").hidden = false;
       say(byId("objects-purge-name"), name);
       purgedBy = event.target;
-      show(() => progress.send(body).then(() => Promise.all([selected && showObject(), folders.reload()])));
+      show(() => progress.send(body).then(() => (selected ? showObject(folders.reload) : folders.reload())));
     }
   };
   return el("button", { type: "button", class: "small", "data-needs": "purge", "aria-label": `Purge ${name}`, onclick }, "Purge…");
@@ -125,7 +120,7 @@ function facts(v, held, headers) {
   const all = [["Owner", v.owner || "none: no node is ready"]];
   if (held) {
     all.push(["Size", bytes(held.size_bytes)], ["Type", held.headers["Content-Type"]?.join(", ") ?? "unknown"], ["ETag", held.etag || "none"],
-      ["Last modified", time(held.last_modified)], ["Confirmed by S3", time(held.validated)]);
+      ["Last modified", time(held.last_modified)], ["Revalidated", time(held.validated)]);
   }
   all.push(...Object.entries(headers).map(([name, values]) => [name, values.join(", ")]));
   return el("dl", { class: "facts" }, ...all.flatMap(([term, value]) => [el("dt", null, term), el("dd", null, value)]));
@@ -153,6 +148,11 @@ export function init(report) {
     byId("objects-purge").hidden = true;
     (purgedBy.isConnected ? purgedBy : byId("objects-title")).focus();
   });
+  // The progress of a purge floats above the page, and must not cover the element that has the focus.
+  new ResizeObserver(([{ target }]) => {
+    document.documentElement.style.scrollPaddingBottom = `${target.offsetHeight + 32}px`;
+    document.querySelector("#objects button:focus")?.scrollIntoView({ block: "nearest" });
+  }).observe(byId("objects-purge"));
   filter.addEventListener("change", () => show(showHottest));
   filter.addEventListener("submit", (event) => event.preventDefault());
   lookup.addEventListener("submit", (event) => {

@@ -67,12 +67,12 @@ function showNow(all, now, nodes, expected) {
   const ready = nodes.filter((n) => n.status?.ready.ready).length;
   figures(byId("traffic-now"), [
     ["Hit ratio", share(traffic.hits, traffic.reads), note],
-    ["Confirmed by S3", share(traffic.confirmed, traffic.reads), "cached, but S3 was asked"],
+    ["Revalidated", share(traffic.confirmed, traffic.reads), "cached, but S3 was asked"],
     ["Latency, median", milliseconds(quantile(traffic, 0.5)), note],
     ["Latency, 99th percentile", milliseconds(quantile(traffic, 0.99)), note],
     ["Nodes ready", `${ready} of ${Math.max(nodes.length, expected)}`, "in the cluster"],
     ["Requests per second", rate("requests"), recently],
-    kind("Lists", "lists"),
+    kind("Listings", "lists"),
     kind("Writes", "writes"),
     kind("Errors", "errors"),
   ]);

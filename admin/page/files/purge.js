@@ -6,7 +6,7 @@ import * as history from "./purges.js";
 import { confirmed, describe, Progress } from "./purging.js";
 
 const form = byId("purge-form");
-const labels = { key: "Name of the object", prefix: "Prefix", tag: "Tag" };
+const labels = { key: "Key of the object", prefix: "Prefix", tag: "Tag" };
 
 let isOwn = false; // the purge in the panel was sent from here, so this node has measured how long it took
 
@@ -66,7 +66,7 @@ export function init(show) {
   });
   history.init(show, (purge) => {
     openProgress(history.what(purge), false);
-    show(() => progress.watch(purge.id));
+    show(() => progress.watch(purge));
   });
   adapt();
 }

@@ -40,7 +40,7 @@ function sender({ token, operator }) {
  * @param {PastPurge} purge
  * @returns {(string | HTMLElement)[]}
  */
-export function what({ kind, bucket = "", names, count: all, soft, hidden }) {
+export function what({ kind, bucket = "", names, count: all, soft, hidden, left_out: leftOut, warnings }) {
   /** @param {string} name */
   const named = (name) => el(kind === "key" ? "a" : "span", { class: "name", href: kind === "key" && objectLink(bucket, name) },
     kind === "tag" ? name : `${bucket}/${name}`);
@@ -51,7 +51,8 @@ export function what({ kind, bucket = "", names, count: all, soft, hidden }) {
   if (hidden || kind === "tag" || kind === "bucket") {
     parts.push(kind === "bucket" ? "" : " in ", el("span", { class: "name" }, bucket));
   }
-  const notes = [soft && "marked as stale", hidden && "your token may not see the names"].filter(Boolean);
+  const reservation = leftOut ? `except in ${leftOut.join(", ")}` : warnings && "with a warning";
+  const notes = [soft && "marked as stale", reservation, hidden && "your token may not see the keys"].filter(Boolean);
   return notes.length > 0 ? [...parts, el("span", { class: "note" }, ` (${notes.join("; ")})`)] : parts;
 }
 

@@ -25,7 +25,7 @@ export function describe(body) {
     return [action, "the object ", name(body.key), " of the bucket ", name(body.bucket), ", with all its versions."];
   }
   if (body.prefix !== undefined) {
-    return [action, "every object of the bucket ", name(body.bucket), " whose name starts with ", name(body.prefix), "."];
+    return [action, "every object of the bucket ", name(body.bucket), " whose key starts with ", name(body.prefix), "."];
   }
   if (body.tags !== undefined) {
     return [action, "every object of the bucket ", name(body.bucket), " with the tag ", name(body.tags[0]), "."];
@@ -98,12 +98,13 @@ export class Progress {
 
   /**
    * watch shows an earlier purge until it is complete.
-   * @param {string} id
+   * @param {PastPurge} purge
    */
-  async watch(id) {
+  async watch({ id, left_out, warnings }) {
     const number = ++this.#latest;
     this.#display("Asking the nodes…");
-    await this.#follow(number, id, await this.#poll(number, id));
+    const state = await this.#poll(number, id);
+    await this.#follow(number, id, state && { left_out, warnings, ...state });
   }
 
   /**
@@ -139,7 +140,7 @@ export class Progress {
   /**
    * @param {number} number of the call of send or watch
    * @param {string} id
-   * @param {Purge | null} state the first answer; only that has warnings, and names other buckets
+   * @param {Purge | null} state the first answer, whose warnings and other buckets stay on display
    */
   async #follow(number, id, state) {
     const { warnings, also_purged: others = [], left_out: leftOut = [] } = state ?? {};
@@ -160,14 +161,14 @@ const pause = () => new Promise((resolve) => setTimeout(resolve, 500));
 /**
  * @param {Purge} state
  * @param {string[]} leftOut the buckets that show the objects, and that the token does not cover
- * @param {string[]} [warnings] about these buckets, or else about names that look like mistakes
+ * @param {string[]} [warnings] about these buckets, or else about what the sender may have meant
  */
 function summary(state, leftOut, warnings = []) {
   if (state.complete && leftOut.length > 0) {
     return `Complete, except in ${leftOut.join(", ")}, where nodes may still serve the old objects.`;
   }
   if (state.complete && warnings.length > 0) {
-    return "Complete, but only for the name exactly as you entered it. The objects that you meant may still be cached.";
+    return "Complete, with a warning. The objects that you meant may still be cached.";
   }
   if (state.complete) {
     return state.soft ? "Complete: all nodes treat these objects as stale." : "Complete: no node serves the old objects any more.";

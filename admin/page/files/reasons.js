@@ -1,4 +1,4 @@
-// The reasons of the access log, in words. docs/reference/logs.md and docs/metrics.md define them.
+// The reasons of the access log, in words. docs/reference/logs.md and docs/reference/metrics.md define them.
 
 /** @type {Record<string, string>} */
 const texts = {
@@ -29,6 +29,8 @@ const texts = {
   two_credentials: "Several credentials",
   two_tokens: "Several tokens",
   no_right: "The credentials do not allow this",
+  old_version: "Old versions are not allowed",
+  foreign_host: "No credentials, and no local host name",
   address: "Address not allowed",
   policy: "Denied by the policy server",
   policy_failed: "No decision from the policy server",
@@ -48,8 +50,8 @@ const texts = {
   audience: "Wrong audience",
   unknown_key: "Unknown key",
   no_keys: "The issuer's keys are unavailable",
-  folder_page: "The folder's page could list hidden names",
-  file_as_folder: "The name could stand for a refused file",
+  folder_page: "The index page could list hidden keys",
+  file_as_folder: "The key could stand for a refused file",
   original: "The original may not be read",
   hook: "Denied by a hook",
   unsigned_operation: "The signature does not cover the operation",

@@ -36,8 +36,8 @@ export async function refresh() {
   const by = form.elements.by.value;
   const isDay = choice === "1";
   const [sums, times, forecast, why] = await Promise.all([
-    get("admin/savings", { by, ...period(choice) }),
-    get("admin/savings", { by: isDay ? "hour" : "day", ...period(choice) }),
+    get("admin/savings", { by, ...period(choice), with_csv: true }),
+    get("admin/savings", { by: isDay ? "hour" : "day", ...period(choice), with_csv: true }),
     get("admin/savings/what-if").catch(missing),
     get("admin/savings/why", period(choice)).catch(missing),
   ]);
@@ -65,7 +65,7 @@ function showSums({ by, rows }) {
   byId("savings-confirmed").hidden = isByClient;
   const columns = isByClient
     ? clientColumns
-    : [by === "bucket" ? "Bucket" : "Prefix", ["Reads"], ["Hits"], ["Confirmed"], ["Sent"], ["From S3"], ["S3 alone"], ["Paid"], ["Saved"]];
+    : [by === "bucket" ? "Bucket" : "Prefix", ["Reads"], ["Hits"], ["Revalidated"], ["Sent"], ["From S3"], ["S3 alone"], ["Paid"], ["Saved"]];
   byId("savings-head").replaceChildren(...heads(...columns));
   const order = form.elements.sort.value;
   const amount = (r) => (order === "reads" ? readsOf(r) : r.cost[order]);

@@ -22,7 +22,7 @@ const secondsOf = (time) => Date.parse(time) / 1000;
 
 const charts = {
   sources: new Chart(byId("sources-chart"), { series: [], format: percent }),
-  requests: new Chart(byId("requests-chart"), { series: ["All", "Lists", "Writes", "Errors"], format: decimal }),
+  requests: new Chart(byId("requests-chart"), { series: ["All", "Listings", "Writes", "Errors"], format: decimal }),
   latency: new Chart(byId("latency-chart"), { series: ["Median", "99th percentile"], format: milliseconds }),
   cost: new Chart(byId("day-cost-chart"), { series: ["S3 alone", "With Rookery"], format: (/** @type {number} */ value) => money(value, currency) }),
   reads: new Chart(byId("day-reads-chart"), { series: ["All", "From S3"], format: decimal }),

@@ -9,7 +9,7 @@ const states = {
   listing: "lists the objects", waiting: "waits for the nodes", warming: "reads", complete: "complete", cancelled: "cancelled", failed: "failed",
 };
 let show;
-let isStarting = false;
+let lastStart = { request: "", until: 0 }; // until when a repetition of the request starts nothing
 
 // what names the objects of a task.
 function what(task) {
@@ -29,7 +29,7 @@ function explain(task) {
 // stateOf describes a task, or one zone's part of it. A complete check shows its result.
 function stateOf(part, isCheck) {
   if (!isCheck) {
-    return states[part.state] ?? part.state;
+    return part.state === "complete" && part.failed > 0 ? "ended with errors" : states[part.state] ?? part.state;
   }
   if (part.state !== "complete") {
     return part.state === "warming" ? "checks" : stateOf(part, false);
@@ -74,8 +74,8 @@ function taskRow(task) {
 export async function refresh() {
   const { tasks } = await get("admin/cache/prewarm/tasks");
   fill(byId("warm-rows"), tasks.map((task) => keyed(task.id, taskRow(task))), "No tasks yet.");
-  const lastCheck = tasks.find((task) => task.check);
-  fill(byId("warm-errors"), tasks.filter((task) => !task.check || task === lastCheck).flatMap((task) => task.errors.map((failure) =>
+  const isNewest = (task) => task === tasks.find((other) => other.bucket === task.bucket);
+  fill(byId("warm-errors"), tasks.filter(isNewest).flatMap((task) => task.errors.map((failure) =>
     row(el("span", { class: "name" }, `${task.bucket}/${failure.key}`), failure.node, failure.error))), "No errors.");
 }
 
@@ -90,10 +90,12 @@ export function init(run) {
   show = run;
   form.addEventListener("submit", (event) => {
     event.preventDefault();
-    if (!isStarting) {
-      isStarting = true;
-      change(() => start(event.submitter?.value === "check").finally(() => {
-        isStarting = false;
+    const check = event.submitter?.value === "check";
+    const request = JSON.stringify([check, ...new FormData(form)]);
+    if (request !== lastStart.request || performance.now() > lastStart.until) { // Enter twice starts one task
+      const own = lastStart = { request, until: Infinity };
+      change(() => start(check).finally(() => {
+        own.until = performance.now() + 2000;
       }));
     }
   });

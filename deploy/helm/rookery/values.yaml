@@ -14,7 +14,7 @@ imagePullSecrets: [] # for a private registry, such as [{name: my-registry}]
 # upgrade, and nodes with different keys do not find each other.
 existingSecret: ""
 
-# The nodes' configuration: any key of docs/reference/configuration.md. The chart fills in node, admin, cluster
+# The nodes' configuration: any setting of docs/reference/configuration.md. The chart fills in node, admin, cluster
 # and the sizes of the cache. cluster.spread is auto in a new install, and an upgrade keeps the present one.
 # At least one bucket is required:
 #   buckets:
@@ -23,22 +23,24 @@ existingSecret: ""
 #       auth:
 #         enabled: true
 #         sigv4: {keys: [{access_key: rookery-client, secret_key_file: /secrets/client_secret}]}
-#       cache: {freshness: {default: 1h}}
+#       cache: {ttl: 1h}
 # credentials_file reads the keys from the Secret. Leave it out if the service account has a role.
 # Clients sign with the Secret's client_secret. With auth: {enabled: false}, everybody who reaches the Service may read.
-# The last line chooses a lifetime, so readers may see a change at S3 an hour late. Without it or a cache.profile,
-# S3 confirms each read of an S3 client, which saves the transfer but not the request: see docs/guide/freshness.md.
+# The last line lets readers see a change at S3 an hour late. With cache: {profile: strict}, each read is revalidated,
+# which saves the transfer but not the request. A bucket that is public or accepts tokens needs such a line: see
+# docs/guide/freshness.md.
 config:
   buckets: []
 
 # Pods exchange their service account's token for S3 credentials: see docs/features/sessions.md. The chart fills in config.jwt
-# and config.sessions. The Secret needs the key session_key, and each bucket auth.sessions: true.
+# and config.sessions. The Secret needs the key session_key, and each bucket auth.sessions: true and a
+# cache.ttl or cache.profile.
 sessions:
   enabled: false
   issuer: https://kubernetes.default.svc.cluster.local # kubectl get --raw /.well-known/openid-configuration
   audience: rookery # of the tokens that pods mount
   # true: only buckets with auth.sessions or auth.jwt accept the pods' tokens. false: every bucket with auth.enabled does.
-  optIn: false
+  optIn: true
 
 replicas: 3 # in all zones together
 
@@ -58,9 +60,9 @@ zoneLabel: "" # the pods' label in place of topology.kubernetes.io/zone. It impl
 # zoneSource. Most clusters are better off without. Read "One StatefulSet for each zone" in docs/guide/kubernetes.md first.
 zones: []
 
-# cache.memory is two thirds of the memory limit. The rest is for the process, and for sockets: see "Socket buffers"
-# in docs/guide/capacity.md. If a bucket has images, compress,
-# transforms or video, derive.memory (512MiB by default) is subtracted from the limit first.
+# cache.memory is two thirds of the memory limit. The rest is for the process, and for sockets: see
+# docs/guide/capacity.md#memory. If a bucket has images, compress, transforms or video, derive.memory (512MiB by
+# default) is subtracted from the limit first.
 resources:
   requests: {cpu: 250m, memory: 1536Mi}
   limits: {memory: 1536Mi}
@@ -69,7 +71,7 @@ resources:
 volume:
   size: 55Gi
   storageClass: "" # default: the cluster's
-  emptyDir: false # true: no claims. A pod's cache then ends with it; see "Pods without volumes" in docs/reference/helm.md
+  emptyDir: false # true: no claims. A pod's cache then ends with it; see "Pods without volumes" in docs/guide/kubernetes.md
 
 # Further volumes for each pod, such as local disks. They become cache.disks, each with ten elevenths of its size.
 # Example: [{size: 3500Gi, storageClass: local-nvme}, {size: 3500Gi, storageClass: local-nvme}]
@@ -77,7 +79,7 @@ disks: []
 
 # A further node on each machine, which owns no objects and keeps what the machine's pods read. They reach it through
 # the Service NAME-local. The other values apply to these nodes too, except for those that this section has again.
-# Read "A node on each machine" in docs/guide/kubernetes.md first.
+# Read "A DaemonSet for local caches" in docs/guide/kubernetes.md first.
 daemonSet:
   enabled: false
   nodeSelector: {} # default: all machines
@@ -101,7 +103,7 @@ daemonSet:
 # How a pod stops, in seconds. Its grace period is the sum of both and 10 s to close.
 shutdown:
   drain: 5 # until balancers send no more requests. Before you remove nodes with large disks, allow time to hand over their objects
-  bodyDrain: 30 # for answers under way
+  bodyDrain: 30 # for responses under way
 
 # For clients: ports 80 and 8080, and 443 with config.server.tls.
 service:

@@ -1,5 +1,5 @@
 # The configuration of every node. "rookery check --config" validates it. Running nodes apply most
-# changes without a restart; docs/reference/configuration.md lists the keys that need one.
+# changes without a restart; docs/reference/configuration.md lists the settings that need one.
 node:
   name: ${POD_NAME}
 server:
@@ -18,8 +18,8 @@ cache:
 buckets:
   - name: products
     s3: {bucket: acme-products, region: eu-central-1, credentials_file: /secrets} # or a role for the service account
-    # S3 confirms each read of an S3 client. With the next line it does not, and readers may see a change an hour late.
-    # cache: {freshness: {default: 1h}}
+    # Each read is revalidated at S3. With the next line it is not, and readers may see a change an hour late.
+    # cache: {ttl: 1h}
     auth: # clients sign with this key, as they would for S3
       enabled: true
       sigv4: {keys: [{access_key: rookery-client, secret_key_file: /secrets/client_secret}]}

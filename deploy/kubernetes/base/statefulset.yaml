@@ -21,7 +21,7 @@ spec:
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9080"
-        rookery/chart-version: "0.10.0" # a new release restarts the pods
+        rookery/chart-version: "0.11.0" # a new release restarts the pods
     spec:
       serviceAccountName: rookery
       automountServiceAccountToken: false # nodes do not use Kubernetes' API
@@ -81,7 +81,7 @@ spec:
           securityContext: {"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":true}
           volumeMounts:
             - {name: config, mountPath: /etc/rookery, readOnly: true}
-            - {name: secrets, mountPath: /secrets, readOnly: true} # the whole folder: single files would not follow changes
+            - {name: secrets, mountPath: /secrets, readOnly: true} # the whole directory: single files would not follow changes
             - {name: cache, mountPath: /var/lib/rookery}
       volumes:
         - {name: config, configMap: {name: rookery}}

@@ -4,6 +4,10 @@
 // A cluster has one certificate for all configured names. One node orders it. The others fetch the challenges, the
 // certificate and the time of the next attempt from that node, and each node stores what a later order needs. Only
 // time starts an order: a handshake reads memory and nothing else.
+//
+// The package does not use autocert, which orders during handshakes, renews on every node, and forgets failures at a
+// restart. By default, the client of x/crypto/acme repeats a 429 until its context ends, and reads responses of any
+// size.
 package acme
 
 import (

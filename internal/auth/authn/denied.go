@@ -37,6 +37,7 @@ const (
 	TwoCredentials = "two_credentials"
 	Undecided      = "undecided" // a scheme or rule failed with another error
 	NoRight        = "no_right"  // the credentials do not allow the action
+	ForeignHost    = "foreign_host"
 )
 
 // The reasons that several schemes share.

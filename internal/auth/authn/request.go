@@ -27,6 +27,8 @@ type Request struct {
 	// FromProxy says that the connection is that of a trusted proxy.
 	FromProxy bool
 	Handshake *Handshake // nil unless the connection has TLS
+	// HasForeignHost says that a web page may have pointed Host to the node, so the client needs credentials.
+	HasForeignHost bool
 
 	Bucket string // the configured bucket
 	Action s3api.Action

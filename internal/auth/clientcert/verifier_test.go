@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
@@ -81,6 +83,43 @@ func TestFieldsBecomeClaims(t *testing.T) {
 	}
 	if !reflect.DeepEqual(who.Claims, want) || who.Scheme != "certificate" || !until.Equal(ca.Cert.NotAfter) {
 		t.Errorf("got %+v until %s\nwant %v", who, until, want)
+	}
+}
+
+// Operators compare iss with a text in their files. Go's library spells that text, and has changed it between releases.
+func TestSpellingOfTheNameOfACA(t *testing.T) {
+	attribute := func(value any, oid ...int) pkix.AttributeTypeAndValue {
+		return pkix.AttributeTypeAndValue{Type: oid, Value: value}
+	}
+	ia5 := func(text string) any { return asn1.RawValue{Tag: asn1.TagIA5String, Bytes: []byte(text)} }
+	domain := func(text string) pkix.AttributeTypeAndValue {
+		return attribute(ia5(text), 0, 9, 2342, 19200300, 100, 1, 25)
+	}
+	type attributes = []pkix.AttributeTypeAndValue
+	for want, name := range map[string]pkix.Name{
+		"SERIALNUMBER=7,CN=CA,OU=a+OU=b,O=Acme,POSTALCODE=1,STREET=Main,L=Bonn,ST=NRW,C=DE": {
+			SerialNumber: "7", OrganizationalUnit: []string{"a", "b"}, Organization: []string{"Acme"},
+			PostalCode: []string{"1"}, StreetAddress: []string{"Main"}, Locality: []string{"Bonn"},
+			Province: []string{"NRW"}, Country: []string{"DE"},
+		},
+		`CN=CA,O=\#Müller\, \"A\+B\"\ ,C=DE`: {Organization: []string{`#Müller, "A+B" `}, Country: []string{"DE"}},
+		"CN=CA,0.9.2342.19200300.100.1.25=acme,0.9.2342.19200300.100.1.25=com": {
+			ExtraNames: attributes{domain("com"), domain("acme")},
+		},
+		"CN=CA,1.2.840.113549.1.9.1=ca@acme.com": {
+			ExtraNames: attributes{attribute(ia5("ca@acme.com"), 1, 2, 840, 113549, 1, 9, 1)},
+		},
+		"CN=CA,2.5.4.97=VATDE-1": {ExtraNames: attributes{attribute("VATDE-1", 2, 5, 4, 97)}},
+	} {
+		name.CommonName = "CA"
+		ca := (*certtest.Holder)(nil).Issue(t, "", certtest.AsCA, func(c *x509.Certificate) { c.Subject = name })
+		who, _, err := verifierOf(trustOf(t, certtest.PEM(ca))).Verify(connected(ca.Issue(t, "ann")))
+		if err != nil {
+			t.Fatalf("%s: %v", want, err)
+		}
+		if who.Issuer != want || who.Claims["iss"] != want {
+			t.Errorf("got the issuer %s and the claim %s, want %s", who.Issuer, who.Claims["iss"], want)
+		}
 	}
 }
 

@@ -22,4 +22,12 @@
 //
 // A verified token is cached until it expires, its key is removed, or the configuration is reloaded. A request whose
 // token causes a fetch of published keys waits up to 2 s for the fetch, which may take 5 s.
+//
+// # Libraries
+//
+// The parser of golang-jwt is not used: it lets the token choose the algorithm, and accepts repeated names, trailing
+// data, and salts of any length.
+//
+// jwkset only parses published keys. Its fetching limits neither size nor redirects, drops all keys if one is broken,
+// makes requests wait up to a minute, and trusts keys for ever.
 package jwt

@@ -23,7 +23,7 @@ func parseSet(text []byte, names []string) ([]*key, error) {
 	if _, ok := object["keys"].([]any); !ok {
 		return nil, errors.New("the set has no keys")
 	}
-	var set jwkset.JWKSMarshal
+	var set struct{ Keys []json.RawMessage }
 	if err := json.Unmarshal(text, &set); err != nil {
 		return nil, errors.New("the set has malformed keys")
 	}
@@ -31,12 +31,14 @@ func parseSet(text []byte, names []string) ([]*key, error) {
 		return nil, fmt.Errorf("the set has more than %d keys", maxSetKeys)
 	}
 	var keys []*key
-	for _, published := range set.Keys {
+	for _, one := range set.Keys {
+		var published jwkset.JWKMarshal
+		malformed := json.Unmarshal(one, &published) // it still sets the fields that have the right type
 		if published.KTY == jwkset.KtyOct || published.K != "" || published.D != "" {
 			return nil, errors.New("the set publishes a secret or a private key")
 		}
 		k := publishedKey(published, names)
-		if k == nil {
+		if k == nil || malformed != nil {
 			continue
 		}
 		if slices.ContainsFunc(keys, k.ambiguous) {

@@ -8,4 +8,7 @@
 //
 // Each limit tracks 65,536 addresses and as many subjects, at about 150 bytes each, in 64 groups with one shared meter
 // each. So during a flood of addresses, honest new clients share their allowance with the flood.
+//
+// The package does not use golang.org/x/time/rate, because bytes cannot overdraw its buckets, and it takes ten times
+// the memory for each address.
 package limit

@@ -194,9 +194,7 @@ func TestOPAFailsClosed(t *testing.T) {
 			t.Errorf("%s: asked %d times", c.name, s.count())
 		}
 	}
-	s := startOPA(t)
-	p := newOPA(t, policy.Server{URL: s.URL})
-	s.Close()
+	p := newOPA(t, policy.Server{URL: "http://" + testkit.RefusingAddress(t)})
 	if why := whyNot(t, p.Allow(t.Context(), readOf("o"), ann)); why != policy.Failed {
 		t.Errorf("no server: %q", why)
 	}

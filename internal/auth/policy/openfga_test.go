@@ -200,9 +200,8 @@ func TestPolicyServersFailOpen(t *testing.T) {
 			}
 		}
 	}
-	s := startOPA(t)
-	f := newOpenFGA(t, policy.OpenFGAOptions{PolicyServer: policy.Server{URL: s.URL, FailOpen: true}})
-	s.Close()
+	down := policy.Server{URL: "http://" + testkit.RefusingAddress(t), FailOpen: true}
+	f := newOpenFGA(t, policy.OpenFGAOptions{PolicyServer: down})
 	if why := whyNot(t, f.Allow(t.Context(), readOf("o"), noOne)); why != auth.NoCredentials {
 		t.Errorf("a client without credentials: %q", why)
 	}

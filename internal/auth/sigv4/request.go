@@ -223,21 +223,19 @@ func (q *signedRequest) readFields(value string) (credential string, err error) 
 
 // readDate prefers X-Amz-Date to Date.
 func (q *signedRequest) readDate(r *authn.Request) error {
-	if values := r.Header.Values("X-Amz-Date"); len(values) > 0 {
-		value, err := authn.OnlyValue("X-Amz-Date", values)
-		if err != nil {
-			return err
-		}
-		return q.setTime(value)
+	name, values := "X-Amz-Date", r.Header.Values("X-Amz-Date")
+	if len(values) == 0 {
+		name, values = "Date", r.Header.Values("Date")
 	}
-	value, err := authn.OnlyValue("Date", r.Header.Values("Date"))
-	if err != nil {
+	value, err := authn.OnlyValue(name, values)
+	if err != nil || q.setTime(value) == nil {
 		return err
 	}
-	if at, err := http.ParseTime(value); err == nil {
-		value = at.UTC().Format(amzTime)
+	at, err := http.ParseTime(strings.Replace(value, " -0000", " GMT", 1)) // botocore writes the zone as a number
+	if err != nil {
+		return errTimeFormat
 	}
-	return q.setTime(value)
+	return q.setTime(at.UTC().Format(amzTime))
 }
 
 // setTime parses a time in the format amzTime. It is faster than time.Parse.

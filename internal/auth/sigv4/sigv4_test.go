@@ -212,7 +212,7 @@ func TestInvalidSignedRequests(t *testing.T) {
 
 // TestSignatureDate uses Date, in both of its formats, if X-Amz-Date is missing.
 func TestSignatureDate(t *testing.T) {
-	for _, value := range []string{"Fri, 24 May 2013 00:00:00 GMT", "20130524T000000Z"} {
+	for _, value := range []string{"Fri, 24 May 2013 00:00:00 GMT", "Fri, 24 May 2013 00:00:00 -0000", "20130524T000000Z"} {
 		r := &auth.Request{
 			Method: "GET", Target: "/b/o", Host: "h", Header: http.Header{"Date": {value}, "X-Amz-Content-Sha256": {"UNSIGNED-PAYLOAD"}},
 		}

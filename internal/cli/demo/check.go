@@ -96,7 +96,7 @@ func check(ctx context.Context, o Options, token string) error {
 		fmt.Fprintf(o.Out, "%d reads failed\n", failed)
 		return errCheck
 	}
-	fmt.Fprintf(o.Out, "all %d objects are right through all %d nodes\n", len(s3demo.Samples()), o.Nodes)
+	fmt.Fprintf(o.Out, "all %d objects are correct through all %d nodes\n", len(s3demo.Samples()), o.Nodes)
 	return nil
 }
 

@@ -143,7 +143,7 @@ node: {name: %[1]s, data_dir: %[2]q, zone: local}
 server: {address: 127.0.0.1, port: %[3]d}
 admin: {address: 127.0.0.1, port: %[4]d, token: %[5]s}
 cluster: {gossip_key: %[6]q, expect: %[7]d}
-cache: {memory: 128MiB, disk: 2GiB, freshness: {default: 1h}}
+cache: {memory: 128MiB, disk: 2GiB, ttl: 1h}
 log: {access: false, level: warn}
 buckets:
   - name: shop

@@ -84,7 +84,7 @@ func runCheck(t *testing.T, o Options) map[string][]string {
 	if private := strings.Count(out.String(), ": objects are readable with their user's token only\n"); private != o.Nodes {
 		t.Errorf("the check of the private bucket passed through %d of %d nodes:\n%s", private, o.Nodes, out.String())
 	}
-	if !strings.Contains(out.String(), "the photo at 480×320 is right") {
+	if !strings.Contains(out.String(), "the photo at 480×320 is correct") {
 		t.Errorf("the photo was not checked:\n%s", out.String())
 	}
 	if want := len(s3demo.Samples()) * o.Nodes; len(rows) != want {

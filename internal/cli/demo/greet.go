@@ -19,8 +19,8 @@ func greet(o Options, token, advice string) {
 			nodeName(i), o.Port+i, o.Port+adminOffset+i)
 	}
 	fmt.Fprintf(o.Out, "  origin   http://127.0.0.1:%d\n\n", o.Port+originOffset)
-	fmt.Fprintln(o.Out, "The demo chooses a lifetime of an hour. Without one, S3 confirms each read of an S3 client.")
-	fmt.Fprintf(o.Out, "A shop with a photo, a film and events is at http://127.0.0.1:%d/shop/%s\n",
+	fmt.Fprintln(o.Out, "The demo sets a TTL of an hour. Without one, each read is revalidated at S3.")
+	fmt.Fprintf(o.Out, "A shop with a photo, a video and events is at http://127.0.0.1:%d/shop/%s\n",
 		o.Port, s3demo.ShopPage)
 	fmt.Fprintf(o.Out,
 		"Open http://127.0.0.1:%d/ in a browser and log in with the token %q. "+
@@ -63,7 +63,7 @@ Press Ctrl-C to stop.
 // shopLines are the commands for video and events in the greeting.
 func shopLines(o Options) string {
 	return fmt.Sprintf(`
-  # a film as HLS, made while it plays; give the address to a player
+  # a video as HLS, made while it plays; give the address to a player
   curl -s 'http://127.0.0.1:%[1]d/shop/%[3]s?hls'
 
   # follow the shop's changes for 3 s, while a purge causes one

@@ -51,7 +51,7 @@ func checkImages(ctx context.Context, o Options) error {
 	if err := compareQuarter(source, first); err != nil {
 		return fmt.Errorf("the variant of the photo: %w", err)
 	}
-	fmt.Fprintf(o.Out, "the photo at %d×%d is right through all %d nodes: %d bytes instead of %d\n",
+	fmt.Fprintf(o.Out, "the photo at %d×%d is correct through all %d nodes: %d bytes instead of %d\n",
 		width, height, o.Nodes, len(first), len(source))
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 	"rookery/internal/object"
 )
 
-// statement allows actions on the objects of all buckets, or on the buckets or the queue themselves.
+// statement has actions on the objects of all buckets, or on the buckets or the queue themselves.
 type statement struct {
 	onObjects bool
 	actions   string // separated by spaces, without the service
@@ -17,13 +17,11 @@ type statement struct {
 
 // statements returns the rights that the nodes need.
 func (s *Settings) statements() []statement {
-	all := []statement{{true, "GetObject GetObjectVersion"}}
-	if !s.Public { // a public bucket would show tags and attributes to everybody
-		all = append(all,
-			statement{true, "GetObjectTagging GetObjectVersionTagging GetObjectAttributes GetObjectVersionAttributes"})
+	all := []statement{
+		{true, "GetObject GetObjectVersion"},
+		{true, "GetObjectTagging GetObjectVersionTagging GetObjectAttributes GetObjectVersionAttributes"},
+		{false, "ListBucket"}, // also for a public bucket: without it, S3 hides a missing object behind a 403
 	}
-	// A public bucket needs this right too: without it, S3 hides a missing object behind a 403.
-	all = append(all, statement{false, "ListBucket"})
 	hasEvery := slices.Contains(s.Buckets, object.Every)
 	if hasEvery {
 		all = append(all, statement{false, "ListAllMyBuckets"})
@@ -45,21 +43,28 @@ func (s *Settings) statements() []statement {
 	// Each subject has a statement of its own, which an operator can remove.
 	return append(all,
 		statement{true, "PutObject AbortMultipartUpload ListMultipartUploadParts"},
-		statement{true, "DeleteObject DeleteObjectVersion"},
+		statement{true, "DeleteObject"},
 		statement{false, "ListBucketMultipartUploads GetBucketVersioning ListBucketVersions"},
 		statement{true, "PutObjectTagging PutObjectVersionTagging DeleteObjectTagging DeleteObjectVersionTagging"},
-		statement{true, "GetObjectRetention PutObjectRetention GetObjectLegalHold PutObjectLegalHold RestoreObject"})
+		statement{true, "GetObjectRetention PutObjectRetention GetObjectLegalHold RestoreObject"})
 }
 
 // policy returns the IAM policy of the nodes.
 func (n *node) policy() string {
 	var texts []string
 	for _, one := range n.statements() {
-		texts = append(texts, one.text("s3:", n.BucketARNs()))
+		texts = append(texts, one.text("Allow", "s3:", n.BucketARNs()))
+	}
+	const erasing = "DeleteObjectVersion PutObjectLegalHold"
+	switch {
+	case n.Erase:
+		texts = append(texts, statement{true, erasing}.text("Allow", "s3:", n.BucketARNs()))
+	case n.Writes && n.Endpoint != "": // at MinIO, DeleteObject includes versions unless they are denied
+		texts = append(texts, statement{true, erasing}.text("Deny", "s3:", n.BucketARNs()))
 	}
 	if n.Queue != "" {
 		reads := statement{actions: "ReceiveMessage DeleteMessage GetQueueAttributes"}
-		texts = append(texts, reads.text("sqs:", []string{n.QueueARN()}))
+		texts = append(texts, reads.text("Allow", "sqs:", []string{n.QueueARN()}))
 	}
 	return "{\n  \"Version\": \"2012-10-17\",\n  \"Statement\": [\n" + strings.Join(texts, ",\n") + "\n  ]\n}\n"
 }
@@ -83,17 +88,17 @@ func (s *Settings) BucketARNs() (arns []string) {
 }
 
 // text returns the statement as JSON. A short one takes one line.
-func (t statement) text(service string, resources []string) string {
+func (t statement) text(effect, service string, resources []string) string {
 	suffix := ""
 	if t.onObjects {
 		suffix = "/*"
 	}
 	actions := strings.Fields(t.actions)
-	layout := `    {"Effect": "Allow", "Action": %s, "Resource": %s}`
+	layout := `    {"Effect": %q, "Action": %s, "Resource": %s}`
 	if len(actions) > 2 || len(resources) > 1 {
-		layout = "    {\n      \"Effect\": \"Allow\",\n      \"Action\": %s,\n      \"Resource\": %s\n    }"
+		layout = "    {\n      \"Effect\": %q,\n      \"Action\": %s,\n      \"Resource\": %s\n    }"
 	}
-	return fmt.Sprintf(layout, oneOrList(service, actions, ""), oneOrList("", resources, suffix))
+	return fmt.Sprintf(layout, effect, oneOrList(service, actions, ""), oneOrList("", resources, suffix))
 }
 
 // oneOrList returns the names as a JSON array, or a single name as a string. The names must be printable ASCII.

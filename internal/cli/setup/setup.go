@@ -31,8 +31,9 @@ type Settings struct {
 	Public                bool
 	Writes                bool   // the clients' key may upload and delete
 	Exclusive             bool   // every write goes through the cluster; needs Writes
+	Erase                 bool   // the policy allows erasing versions and lifting legal holds; needs Writes
 	Profile               string // the cache profile of a bucket that is not exclusive; "" for none
-	TTL                   string // the lifetime of objects in a bucket without a profile; "" for none
+	TTL                   string // cache.ttl of a bucket without a profile; "" for none
 	Account               string // the buckets' account at AWS; only if NeedsQueue
 	Memory, Disk, DataDir string
 }
@@ -134,7 +135,7 @@ func Files(s Settings) (files []File, err error) {
 			return nil, err
 		}
 	}
-	files = append(files, File{"iam-policy.json", "the rights that the nodes need at S3", n.policy()})
+	files = append(files, File{"iam-policy.json", "the permissions that the nodes need at S3", n.policy()})
 	if n.Queue == "" {
 		return files, nil
 	}

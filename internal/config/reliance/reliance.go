@@ -12,7 +12,7 @@ import (
 
 // OfName reports whether a reader of a bucket could miss the write of an object until that is purged.
 func OfName(b *config.Bucket, name string) bool {
-	return ofAllNames(b) || !b.Rules.For(name, &b.Freshness).RevalidatesEveryRead()
+	return ofAllNames(b) || !b.FreshnessOf(name).NeverServesWithoutS3()
 }
 
 // OfAnyName reports whether OfName may hold for an object of the bucket, in any entry that shows it.
@@ -34,8 +34,7 @@ func ofAllNames(b *config.Bucket) bool {
 }
 
 func ofSomeName(b *config.Bucket) bool {
-	isCached := func(r object.FreshnessRule) bool { return !r.RevalidatesEveryRead() }
-	return ofAllNames(b) || !b.Freshness.RevalidatesEveryRead() || slices.ContainsFunc(b.Rules, isCached)
+	return ofAllNames(b) || b.HasPolicy(func(f *object.Freshness) bool { return !f.NeverServesWithoutS3() })
 }
 
 // mayOverlap reports whether two entries may show the same object. It ignores endpoints, as the purges of writes do.

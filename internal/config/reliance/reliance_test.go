@@ -15,6 +15,8 @@ func parse(t *testing.T, buckets string) *config.Config {
 	return cfg
 }
 
+const withKey = "auth: {enabled: true, sigv4: {keys: [{access_key: AKAPP, secret_key: the-secret-of-the-app}]}}"
+
 func TestWhichReadersRelyOnPurges(t *testing.T) {
 	const noWindows = "{fresh: 0s, stale_while_revalidate: 0s, stale_if_error: 0s}"
 	for _, c := range []struct {
@@ -29,7 +31,10 @@ func TestWhichReadersRelyOnPurges(t *testing.T) {
 		{cache: "profile: strict, rules: [{match: 'a*', freshness: {default: 1s}}]", name: "b", anyRelies: true},
 		{cache: "profile: strict, rules: [{match: 'a*', freshness: {default: 1s}}]", name: "a", relies: true},
 		{cache: "profile: lakehouse", name: "t/part.parquet", relies: true},
-		{cache: "", relies: true},
+		{cache: "ttl: 0s"},
+		{cache: "freshness: {no_store: true}"},
+		{cache: "", relies: true}, // a read that names its version may be a second old
+		{cache: "ttl: 1s", relies: true},
 		{cache: "profile: exclusive", relies: true},
 		{cache: "profile: strict, lists: 1s", relies: true},
 		{cache: "profile: strict, client_cache_control: true", relies: true},
@@ -39,9 +44,9 @@ func TestWhichReadersRelyOnPurges(t *testing.T) {
 		{cache: "profile: strict, freshness: {stale_while_revalidate: 1s}", relies: true},
 		{cache: "profile: strict, freshness: {override: {fresh: 1s}}", relies: true},
 		{cache: "profile: strict, freshness: {ignore_lifetimes: false}", relies: true}, // S3 may send max-age
-		{cache: "freshness: {no_store: true}", relies: true},                           // 404s are cached
+		{cache: "ttl: 1h, freshness: {no_store: true}", relies: true},                  // 404s are cached
 	} {
-		cfg := parse(t, "- {name: b, s3: {bucket: b}, auth: {enabled: false}, cache: {"+c.cache+"}}")
+		cfg := parse(t, "- {name: b, s3: {bucket: b}, "+withKey+", cache: {"+c.cache+"}}")
 		b := &cfg.Buckets[0]
 		if got, anyGot := OfName(b, c.name), OfAnyName(cfg, "b"); got != c.relies || anyGot != (c.relies || c.anyRelies) {
 			t.Errorf("%+v: got %t for the name, and %t for any name", c, got, anyGot)
@@ -52,11 +57,11 @@ func TestWhichReadersRelyOnPurges(t *testing.T) {
 func TestWritesNeedALeaseForEveryEntryThatShowsTheObjects(t *testing.T) {
 	const strict = "- {name: b, s3: {bucket: b, prefix: in/}, auth: {enabled: false}, cache: {profile: strict}}\n"
 	for other, want := range map[string]bool{
-		"{name: c, s3: {bucket: b}, auth: {enabled: false}}":                           true,
-		"{name: c, s3: {bucket: b, prefix: in/deep/}, auth: {enabled: false}}":         true,
-		"{name: c, s3: {bucket: b, prefix: out/}, auth: {enabled: false}}":             false,
-		"{name: c, s3: {bucket: c}, auth: {enabled: false}}":                           false,
-		"{name: c, s3: {bucket: b}, auth: {enabled: false}, cache: {profile: strict}}": false,
+		"{name: c, s3: {bucket: b}, auth: {enabled: false}, cache: {ttl: 1h}}":                   true,
+		"{name: c, s3: {bucket: b, prefix: in/deep/}, auth: {enabled: false}, cache: {ttl: 1h}}": true,
+		"{name: c, s3: {bucket: b, prefix: out/}, auth: {enabled: false}, cache: {ttl: 1h}}":     false,
+		"{name: c, s3: {bucket: c}, auth: {enabled: false}, cache: {ttl: 1h}}":                   false,
+		"{name: c, s3: {bucket: b}, auth: {enabled: false}, cache: {profile: strict}}":           false,
 	} {
 		if OfAnyName(parse(t, strict+"- "+other), "b") != want {
 			t.Errorf("beside %s: got %t, want %t", other, !want, want)

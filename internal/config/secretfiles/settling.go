@@ -1,6 +1,8 @@
 package secretfiles
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"rookery/internal/config"
@@ -17,6 +19,10 @@ const (
 
 // settling finds changes that are complete.
 type settling struct {
+	// deletedAfter is how long a file must be missing to count as deleted, because tools may delete it to replace it.
+	deletedAfter time.Duration
+	missingSince map[string]time.Time
+
 	seen, tried config.SecretFiles
 	checks      int   // since tried
 	unfinished  error // of a changed file that the last check has left out, because it is being written
@@ -26,16 +32,33 @@ type settling struct {
 // to check again soon.
 func (s *settling) next(known config.SecretFiles) (now config.SecretFiles, ready, soon bool) {
 	now, s.unfinished = known.ReadWhole()
+	soon = s.bridgeGaps(known, now)
 	s.checks++
 	switch {
 	case now.Equal(known):
-		*s = settling{unfinished: s.unfinished}
+		s.seen, s.tried, s.checks = nil, nil, 0
 	case !now.Equal(s.seen):
 		s.seen, soon = now, true
 	case !now.Equal(s.tried) || s.checks >= retryChecks:
 		s.tried, s.checks, ready = now, 0, true
 	}
 	return now, ready, soon
+}
+
+// bridgeGaps puts the known content into now for files that have only just vanished, and reports whether it has.
+func (s *settling) bridgeGaps(known, now config.SecretFiles) (hasGap bool) {
+	missingSince, deleted := map[string]time.Time{}, known.Missing()
+	for _, path := range now.Missing() {
+		if slices.Contains(deleted, path) {
+			continue
+		}
+		missingSince[path] = cmp.Or(s.missingSince[path], time.Now())
+		if time.Since(missingSince[path]) < s.deletedAfter {
+			now[path], hasGap = known[path], true
+		}
+	}
+	s.missingSince = missingSince
+	return hasGap
 }
 
 // retry makes the next check report the same change again.

@@ -19,7 +19,7 @@ func TestOpenFileHoldsUpOnlyItsSecret(t *testing.T) {
 	}
 	write("rookery.yaml", strings.ReplaceAll(
 		"node: {name: n}\nadmin: {token_file: DIR/token}\nbuckets: [{name: b, s3: {bucket: b, credentials_file: DIR}, "+
-			"auth: {enabled: false}}]", "DIR", dir))
+			"auth: {enabled: false}, cache: {ttl: 1h}}]", "DIR", dir))
 	c, _, err := config.Load(filepath.Join(dir, "rookery.yaml"), os.LookupEnv)
 	testkit.Must(t, err)
 	expect := func(secretKey config.Secret, isUnfinished bool) {

@@ -18,7 +18,7 @@ import (
 
 // Options connect a Watcher to its node. All are required.
 type Options struct {
-	// Interval is the time between checks.
+	// Interval is the time between checks, and how long a file must be missing to count as deleted.
 	Interval time.Duration
 	// InUse returns the current configuration.
 	InUse func() *config.Config
@@ -54,6 +54,7 @@ func (w *Watcher) Refused() *string { return w.refused.Load() }
 // Start registers the metrics, and returns the loop that checks the files until its context ends.
 func (w *Watcher) Start(o Options) (loop func(context.Context)) {
 	w.options = o
+	w.inUse.deletedAfter = o.Interval
 	w.done = o.Metrics.NewCounter(`rookery_file_reloads_total{files="secrets"}`)
 	w.failed = o.Metrics.NewCounter(`rookery_file_reload_errors_total{files="secrets"}`)
 	return w.loop

@@ -45,7 +45,6 @@ cache:
   disk: 10GiB
   finish_abandoned: 8MiB
   freshness:
-    stale_while_revalidate: 1m
     negative_404: 10s
     negative_403: 10s
     ignore_origin: false
@@ -135,8 +134,8 @@ buckets:
     auth:
       enabled: false
     cache:
+      ttl: 1h
       freshness:
-        stale_while_revalidate: 1m
         negative_404: 10s
         negative_403: 10s
         ignore_origin: false

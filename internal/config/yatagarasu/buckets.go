@@ -8,7 +8,6 @@ import (
 
 // buckets translates the list of buckets.
 func (t *translator) buckets(file *section) {
-	global := file.section("cache").isOn("enabled", false)
 	audited := file.section("audit_log").isOn("enabled", false)
 	for _, old := range file.list("buckets") {
 		b := t.file.add("buckets", old.at)
@@ -21,7 +20,7 @@ func (t *translator) buckets(file *section) {
 		t.s3(old.section("s3"), b)
 		t.auth(old, b)
 		t.authorization(old.section("authorization"), b)
-		t.bucketCache(old.section("cache"), b, global)
+		t.bucketCache(old.section("cache"), file.section("cache"), b)
 		t.addresses(old.section("ip_filter"), b)
 		t.images(file, old, b)
 		old.compression()

@@ -9,7 +9,7 @@ const (
 	defaultDisk   = 10240
 )
 
-// cache translates the sizes of the cache and the lifetime of its objects.
+// cache translates the sizes of the cache and the TTL of its objects.
 func (t *translator) cache(old *section) {
 	old.ignore("use rookery warm", "warming")
 	memory, disk := old.section("memory"), old.section("disk")
@@ -22,7 +22,7 @@ func (t *translator) cache(old *section) {
 		t.size("disk", old, "", leastDisk)
 		revalidate(t.file, old.at)
 		t.remark(old.at, t.file.at("cache", old.at),
-			"cache: each read is confirmed with S3, since the file does not say cache.enabled: true. "+
+			"cache: each read is revalidated at S3, since the file does not say cache.enabled: true. "+
 				"The cache makes reads faster and cheaper")
 		return
 	}
@@ -33,7 +33,7 @@ func (t *translator) cache(old *section) {
 	inMemory := t.size("memory", memory, "max_cache_size_mb", defaultMemory)
 	if memory.copyWith("default_ttl_seconds", "s", t.file, "cache.freshness.default") == nil {
 		hour := t.file.set("cache.freshness.default", "1h", old.at)
-		hour.comments = append(hour.comments, "as before. Without this key, S3 confirms each read of an S3 client")
+		hour.comments = append(hour.comments, "as before. Without a TTL, each read is revalidated")
 	}
 	if disk.isOn("enabled", false) {
 		t.size("disk", disk, "max_disk_cache_size_mb", defaultDisk)
@@ -81,15 +81,26 @@ func revalidate(to *node, from Position) {
 	}
 }
 
-// bucketCache translates a bucket's section cache. global is the switch at the top, which counts where the
-// bucket has none.
-func (t *translator) bucketCache(old *section, b *node, global bool) {
+// bucketCache translates a bucket's section cache. global is the section at the top, which counts where the bucket
+// says nothing. A TTL of 0 counts as a cache that is off.
+func (t *translator) bucketCache(old, global *section, b *node) {
 	old.ignoreListed("buckets.cache")
-	if old.isOn("enabled", global) {
+	if old.isOn("enabled", global.isOn("enabled", false)) {
 		t.cached = true
-		old.copyWith("ttl_seconds", "s", b, "cache.freshness.default")
-		return
+		ttl, isKnown := global.section("memory").number("default_ttl_seconds")
+		if old.copyWith("ttl_seconds", "s", b, "cache.freshness.default") != nil {
+			ttl, isKnown = old.number("ttl_seconds")
+		}
+		if !isKnown || ttl != 0 {
+			return
+		}
+	} else {
+		old.skip()
 	}
-	old.skip()
 	t.uncached = append(t.uncached, b)
+	if b.at("s3", b.from).has("replicas") {
+		key := b.set("cache.freshness.stale_if_error", "1h", b.from)
+		key.comments = append(key.comments,
+			"a replica answers while the primary fails, as before. max.stale_if_error keeps the cache from doing so")
+	}
 }

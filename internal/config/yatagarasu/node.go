@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -35,6 +36,10 @@ func (n *node) child(name string, from Position) *node {
 	one := &node{name: name, from: from}
 	n.inner = append(n.inner, one)
 	return one
+}
+
+func (n *node) has(name string) bool {
+	return slices.ContainsFunc(n.inner, func(one *node) bool { return one.name == name })
 }
 
 // set adds a key with a value, which is YAML.

@@ -18,7 +18,7 @@ type OldKey struct {
 	Outcome Outcome
 	// Text is the reason. For Instead it is the key to use, which begins with a dot if it is in the same section.
 	Text         string
-	Example, Doc string // for the manual
+	Example, Doc string // for the JSON Schema
 }
 
 const (
@@ -35,7 +35,7 @@ var OwnFiles = map[string][]OldKey{
 		{"image_optimization", MustBeOff, useImages, "{enabled: false}", ""},
 		{"claims_verification", Instead, "jwt.claims", "", ""},
 	},
-	"metrics": {{"enabled", AlwaysOn, "/metrics is always on the admin listener", "false", noOtherWay}},
+	"metrics": {{"enabled", AlwaysOn, "/metrics is always on the admin port", "false", noOtherWay}},
 	"observability.tracing": {
 		{"otlp_endpoint", Instead, ".endpoint", "", ""},
 		{"jaeger_endpoint", Instead, ".endpoint", "", ""},

@@ -64,7 +64,7 @@ type translator struct {
 	cached bool // the file or one of its buckets turns the cache on
 	// knowsProxies: the file has server.trusted_proxies.
 	knowsProxies bool
-	// uncached are the buckets whose reads are all confirmed with S3.
+	// uncached are the buckets whose reads are all revalidated.
 	uncached []*node
 }
 

@@ -58,7 +58,7 @@ func (t *translator) pattern(old *section, prefix string, rule *node) {
 	key := rule.set("glob", "["+text+"]", old.take("pattern").Value.At)
 	if !literal {
 		t.remark(key.from, key, "%s: matched nothing, since Yatagarasu compared it with whole paths such as %sa.jpg: "+
-			"now it matches the names %s", old.key("pattern"), prefix, text)
+			"now it matches the keys %s", old.key("pattern"), prefix, text)
 	}
 }
 

@@ -53,7 +53,7 @@ type Settings struct {
 	AsksForPermissions     bool // auth.s3
 	HasVariants            bool // clients may get fewer bytes than the node has read, as with resized images
 	HasProfileRules        bool // a rule of the bucket's own would take names from a rule of its profile
-	// IsFollowed says that the bucket has the profile followed, and HasFallenBack that its lifetimes do not hold now.
+	// IsFollowed says that the bucket has the profile followed, and HasFallenBack that its TTLs do not hold now.
 	IsFollowed, HasFallenBack bool
 	// HasQueue says that an SQS queue may have the bucket's events, and MayStream that its store may be MinIO.
 	HasQueue, MayStream bool
@@ -222,7 +222,7 @@ func (in *Input) text(p *Piece, r *remedy, isSecond bool) string {
 	}
 	opening := fmt.Sprintf("%s %s cost %s", r.subject, where, in.amount(p.Cost))
 	if isSecond {
-		opening = "If that profile is not possible in " + p.Bucket + ", there is a riskier way to save these requests"
+		opening = "If that profile is not possible in " + p.Bucket + ", there is another way to save these requests"
 	}
 	return fmt.Sprintf("%s. %s. That saves %s%.0f %% of this, or %s.",
 		opening, r.action, r.bound, 100*p.Saving/p.Cost, in.amount(p.Saving))

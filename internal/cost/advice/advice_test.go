@@ -32,7 +32,7 @@ func input(lists map[string]uint64, otherLists uint64, s Settings) *Input {
 
 func TestAdviceNamesFoldersAndAmounts(t *testing.T) {
 	in := input(map[string]uint64{"docker/": 2000, "a\"\n/": 1000, "rare/": 100}, 0, Settings{HasWrites: true})
-	const want = `Lists that repeated an unchanged page in b, above all under "docker/" and "a\"\n/", cost 310.00 USD a month. ` +
+	const want = `Listings that repeated an unchanged page in b, above all under "docker/" and "a\"\n/", cost 310.00 USD a month. ` +
 		`If all writers use the cluster, set buckets[].cache.profile: exclusive. That saves 96 % of this, or 297.60 USD a month.`
 	if got, _ := Give(in); len(got) != 1 || got[0].Text != want || !slices.Equal(got[0].Folders, []string{"docker/", "a\"\n/"}) {
 		t.Errorf("got %+v, want %s", got, want)
@@ -108,7 +108,8 @@ func TestOnlyExclusiveSavesItsOwnPart(t *testing.T) {
 
 func TestSmallestDiskThatAvoidsMostEvictions(t *testing.T) {
 	for misses, want := range map[[6]float64]string{
-		{}: "2 times", {9, 9, 1100, 200, 100, 100}: "2 times", {9, 9, 1100, 900, 250, 100}: "4 times", {9, 9, 1100, 1100, 1100, 100}: "8 times",
+		{}:                          "cannot say yet",
+		{9, 9, 1100, 200, 100, 100}: "2 times", {9, 9, 1100, 900, 250, 100}: "4 times", {9, 9, 1100, 1100, 1100, 100}: "8 times",
 	} {
 		f := forecast.Counts{Part: forecast.Part{Misses: misses}}
 		if got := largerDisks(&f).action; !strings.Contains(got, want) {

@@ -12,15 +12,15 @@ import (
 
 // This file has the advice for buckets whose objects change at S3.
 
-// followedLifetime is the lifetime of the profile followed.
+// followedLifetime is the TTL of the profile followed.
 const followedLifetime = time.Hour
 
 // followedProfile returns the remedy for a bucket with other writers, whose store may send events.
 func followedProfile(cause object.Cause, s *Settings) (remedy, bool) {
 	r := remedy{
-		setting: "cache.profile", action: "If the store is MinIO, set buckets[].cache.profile: followed",
-		givesUp: "A read can be old until the store's event arrives, or for an hour if the store drops it. " +
-			"A program that reads, changes and writes an object beside a direct writer needs If-Match.",
+		setting: "cache.profile", action: "If the origin is MinIO, set buckets[].cache.profile: followed",
+		givesUp: "A read can be old until the origin's event arrives, or for an hour if the origin drops it. " +
+			lostUpdates + " Such a program needs If-Match.",
 	}
 	if s.HasQueue {
 		r.action = "If the configured SQS queue gets all events of the bucket, set buckets[].cache.profile: followed"
@@ -28,7 +28,7 @@ func followedProfile(cause object.Cause, s *Settings) (remedy, bool) {
 	if cause != object.CauseConfirmed && cause != object.CauseHead && cause != object.CauseMissing {
 		r.bound = "up to " // the ledger counts what a day would have saved
 	}
-	isShort := func(f *object.Freshness) bool { return f.Lifetime(&object.Info{}).Fresh < followedLifetime }
+	isShort := func(f *object.Freshness) bool { return f.Advised().Lifetime(&object.Info{}).Fresh < followedLifetime }
 	helps := cause != object.CauseExpired || s.hasRule(isShort)
 	if !helps || !s.HasQueue && !s.MayStream || s.IsImmutable || s.IsExclusive {
 		return r, false
@@ -40,13 +40,14 @@ func followedProfile(cause object.Cause, s *Settings) (remedy, bool) {
 var mendedSubscription = remedy{
 	setting: "cache.profile", bound: "up to ",
 	action: "The bucket has buckets[].cache.profile: followed, but the cluster does not follow it now, " +
-		"so S3 confirms each read. Mend its subscription to the store's events: rookery status says what is wrong",
+		"so each read is revalidated. Repair its subscription to the origin's events: " +
+		"rookery status says what is wrong",
 	givesUp: "Nothing more than the profile does.",
 }
 
-// whyNoLifetime returns the note for requests that only a lifetime for changing objects would save.
+// whyNoLifetime returns the note for requests that only a TTL for changing objects would save.
 func (s *Settings) whyNoLifetime() string {
-	const why = "No lifetime is advised, because the nodes have seen objects change there."
+	const why = "No TTL is advised, because the nodes have seen objects change there."
 	if s.HasQueue || s.MayStream {
 		return why
 	}
@@ -78,11 +79,15 @@ func (b *bucket) unchangedFolders(s *Settings) map[string]savings.Counts {
 	return unchanged
 }
 
-// onlyIn limits a lifetime to some folders.
+var keyInRule = strings.NewReplacer(
+	"buckets[].cache.freshness.", "buckets[].cache.rules[].freshness.",
+	"buckets[].cache.ttl", "buckets[].cache.rules[].ttl")
+
+// onlyIn limits a TTL to some folders.
 func (r remedy) onlyIn(folders []string) remedy {
 	r.setting = "cache.rules"
 	r.action = "The nodes have seen objects change, but none under " + quotedList(folders) +
-		". Add a rule for each such folder, as with match: " + strconv.Quote(folders[0]+"*") + ". " +
-		strings.ReplaceAll(r.action, "buckets[].cache.freshness.", "buckets[].cache.rules[].freshness.")
+		". Add a rule for each such prefix, as with match: " + strconv.Quote(folders[0]+"*") + ". " +
+		keyInRule.Replace(r.action)
 	return r
 }

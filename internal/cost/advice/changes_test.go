@@ -35,6 +35,9 @@ func changed() (c savings.Counts) {
 	return c
 }
 
+// unstated is the freshness of a file that states none.
+var unstated = object.Freshness{Basis: object.Unstated, Default: time.Hour}
+
 var advisedValue = regexp.MustCompile(`[Ss]et buckets\[\]\.cache\.(\S+: \w+)`)
 
 // valuesOf returns the first key and value that each piece advises.
@@ -46,28 +49,37 @@ func valuesOf(pieces []Piece) (all []string) {
 }
 
 func TestTheSafestAdviceComesFirst(t *testing.T) {
-	const exclusive, followed, day = "profile: exclusive", "profile: followed", "freshness.default: 24h"
-	anHour := object.Freshness{Default: time.Hour, HasDefault: true}
+	const exclusive, followed, day = "profile: exclusive", "profile: followed", "ttl: 24h"
+	anHour, strict := object.Freshness{Basis: object.UpperBound, Default: time.Hour}, object.Freshness{IsPreset: true}
 	for name, c := range map[string]struct {
 		cause object.Cause
 		s     Settings
 		want  []string
 	}{
-		"the only writer":     {object.CauseConfirmed, Settings{HasWrites: true, MayStream: true}, []string{exclusive, "freshness.default: 1h"}},
-		"perhaps MinIO":       {object.CauseConfirmed, Settings{MayStream: true}, []string{followed, "freshness.default: 1h"}},
-		"strict with a queue": {object.CauseNoLifetime, Settings{HasWrites: true, IsStrict: true, HasQueue: true}, []string{followed, day}},
-		"AWS without a queue": {object.CauseNoLifetime, Settings{}, []string{day}},
-		"404s":                {object.CauseMissing, Settings{MayStream: true}, []string{followed, "freshness.negative_404: 5m"}},
-		"immutable":           {object.CauseMissing, Settings{MayStream: true, IsImmutable: true}, []string{"freshness.negative_404: 5m"}},
-		"an hour already":     {object.CauseExpired, Settings{MayStream: true, Freshness: anHour}, []string{day}},
-		"chosen meanwhile":    {object.CauseConfirmed, Settings{MayStream: true, Freshness: anHour}, nil},
+		"the only writer": {
+			object.CauseConfirmed, Settings{HasWrites: true, MayStream: true, Freshness: unstated}, []string{exclusive, "ttl: 1h"},
+		},
+		"perhaps MinIO": {object.CauseConfirmed, Settings{MayStream: true, Freshness: unstated}, []string{followed, "ttl: 1h"}},
+		"strict with a queue": {
+			object.CauseNoLifetime, Settings{HasWrites: true, IsStrict: true, HasQueue: true, Freshness: strict}, []string{followed, day},
+		},
+		"AWS without a queue": {object.CauseNoLifetime, Settings{Freshness: strict}, []string{day}},
+		"rare reads":          {object.CauseExpired, Settings{MayStream: true, Freshness: unstated}, []string{day}},
+		"a default": {
+			object.CauseExpired, Settings{Freshness: object.Freshness{Default: time.Hour}}, []string{"freshness.default: 24h"},
+		},
+		"404s":             {object.CauseMissing, Settings{MayStream: true}, []string{followed, "freshness.negative_404: 5m"}},
+		"immutable":        {object.CauseMissing, Settings{MayStream: true, IsImmutable: true}, []string{"freshness.negative_404: 5m"}},
+		"an hour already":  {object.CauseExpired, Settings{MayStream: true, Freshness: anHour}, []string{day}},
+		"chosen meanwhile": {object.CauseConfirmed, Settings{MayStream: true, Freshness: anHour}, nil},
 	} {
 		got, _ := Give(withChanges(c.cause, c.s, map[string]savings.Counts{"a/": {savings.Writes: 1}}))
 		if !slices.Equal(valuesOf(got), c.want) {
 			t.Errorf("%s: got %q, want %q", name, valuesOf(got), c.want)
 		}
 		for _, p := range got {
-			if strings.Contains(p.Text, "freshness.default: ") && strings.Count(p.GivesUp, lostUpdates) != 1 {
+			hasTTL := c.cause != object.CauseMissing || p.Setting == "cache.profile"
+			if hasTTL && !strings.Contains(p.Text, exclusive) && strings.Count(p.GivesUp, lostUpdates) != 1 {
 				t.Errorf("%s: got %q, want one warning of lost updates", name, p.GivesUp)
 			}
 		}
@@ -93,6 +105,7 @@ func TestALifetimeIsOnlyForFoldersWithoutChanges(t *testing.T) {
 			folders: folders{"a/": {}, "b/": changed()}, s: Settings{Rules: object.FreshnessRules{{Match: "a/*"}}},
 		},
 	} {
+		c.s.Freshness = unstated
 		c.s.Freshness.OnHead = object.ConfirmAlways
 		for _, cause := range lifetimeCauses {
 			if cause == object.CauseMissing {
@@ -100,26 +113,27 @@ func TestALifetimeIsOnlyForFoldersWithoutChanges(t *testing.T) {
 			}
 			got, notes := Give(withChanges(cause, c.s, c.folders))
 			if c.want == nil {
-				if len(got) > 0 || len(notes) != 1 || !strings.Contains(notes[0], " USD a month. No lifetime is advised") {
+				if len(got) > 0 || len(notes) != 1 || !strings.Contains(notes[0], " USD a month. No TTL is advised") {
 					t.Errorf("%s: got %+v and %q, want only a note with the cost", name, got, notes)
 				}
 				continue
 			}
 			if len(got) != 1 || !slices.Equal(got[0].Folders, c.want) || got[0].Saving != 1 ||
-				!strings.Contains(got[0].Text, `match: "`+c.want[0]+`*"`) || strings.Contains(got[0].Text, "cache.freshness.") {
+				!strings.Contains(got[0].Text, `match: "`+c.want[0]+`*"`) ||
+				strings.Contains(got[0].Text, "cache.freshness.") || strings.Contains(got[0].Text, "cache.ttl") {
 				t.Errorf("%s: got %+v, want only a rule for %q, and its saving", name, got, c.want)
 			}
 		}
 	}
 }
 
-var advisesLifetime = regexp.MustCompile(`(default|fresh|negative_404|on_head|immutable)(:| to) |profile: exclusive`)
+var advisesLifetime = regexp.MustCompile(`(ttl|default|fresh|negative_404|on_head|immutable)(:| to) |profile: exclusive`)
 
 func TestNoOtherAdviceNamesALifetimeForChangingObjects(t *testing.T) {
-	s := Settings{FollowsClients: true, AsksForPermissions: true}
+	s := Settings{FollowsClients: true, AsksForPermissions: true, Freshness: unstated}
 	for cause := range subjects {
 		got, _ := Give(withChanges(cause, s, map[string]savings.Counts{"a/": changed()}))
-		if slices.ContainsFunc(got, func(p Piece) bool { return strings.Contains(p.Text, "freshness.default") }) {
+		if slices.ContainsFunc(got, func(p Piece) bool { return strings.Contains(p.Text, ".ttl") }) {
 			t.Errorf("%s: got %+v, want no lifetime", subjects[cause], got)
 		}
 	}
@@ -137,9 +151,22 @@ func TestAFollowedBucketGetsNoLifetime(t *testing.T) {
 				t.Errorf("%s: got %+v, want no lifetime", subjects[cause], got)
 			}
 			want := hasFallenBack && (cause == object.CauseNoLifetime || cause == object.CauseMissing)
-			if mends := len(got) == 1 && strings.Contains(got[0].Text, "Mend its subscription"); mends != want {
+			if mends := len(got) == 1 && strings.Contains(got[0].Text, "Repair its subscription"); mends != want {
 				t.Errorf("%s: got %+v, want the advice to mend the subscription: %t", subjects[cause], got, want)
 			}
+		}
+	}
+}
+
+func TestAFollowedBucketIsAdvisedToCacheItsLists(t *testing.T) {
+	for lists, want := range map[time.Duration]bool{0: true, time.Minute: true, time.Hour: false} {
+		s := Settings{IsFollowed: true, HasProfile: true, Lists: lists, Freshness: object.Freshness{IsPreset: true, Default: time.Hour}}
+		in := withChanges(object.CauseRepeatedList, s, map[string]savings.Counts{"a/": {savings.Writes: 1}})
+		in.Prices.List = 1
+		got, _ := Give(in)
+		isAdvised := len(got) == 1 && strings.Contains(got[0].Text, "lists: 1h") && strings.Contains(got[0].GivesUp, "until the event")
+		if isAdvised != want {
+			t.Errorf("with lists of %v, got %+v, want the advice: %t", lists, got, want)
 		}
 	}
 }

@@ -27,7 +27,7 @@ func (in *Input) excess(b *bucket, s *Settings) (p Piece, isLarge bool) {
 		Bucket: b.name, Cause: savings.Causes[object.CauseUncached].Name, Requests: caused.Requests,
 		Cost: cost, Saving: cost, SavingPerMonth: in.perMonth(cost),
 		Folders: largestFolders(b.byFolder, costOfExcess, folderShare*cost),
-		GivesUp: "Reads of the other bytes, and repeated ones straight at S3, then cost further requests.",
+		GivesUp: "Reads of the other bytes, and repeated ones directly at S3, then cost further requests.",
 	}
 	explanation := "No client has read the excess so far"
 	if s.HasVariants {
@@ -62,7 +62,7 @@ func (s *Settings) lessFetching() (setting, action string) {
 			setting, all = cmp.Or(setting, one.key), append(all, one.action)
 		}
 	}
-	const blocks = "Nodes fetch at least 64 KiB, so smaller ranges that are read once are cheaper straight at S3"
+	const blocks = "Nodes fetch at least 64 KiB, so smaller ranges that are read once are cheaper directly at S3"
 	if all == nil {
 		return "", blocks
 	}

@@ -19,7 +19,7 @@ func TestAdviceNamesAnExcessOfFetchedBytes(t *testing.T) {
 	}{
 		"a loss":          {link, all, 5, 0, "sent 2048.0 MiB, so the cluster costs more than S3 alone. The excess costs 30"},
 		"its settings":    {link, all, 5, 0, "read the excess so far. To save a part of it, set cache.finish_abandoned: 0 and"},
-		"no setting left": {link, Settings{}, 5, 0, "cheaper straight at S3"},
+		"no setting left": {link, Settings{}, 5, 0, "cheaper directly at S3"},
 		"variants":        {link, Settings{HasVariants: true}, 5, 0, "a month. Variants can explain that"},
 		"some prewarming": {link, all, 5, 10, "fetched 5120.0 MiB"},
 		"only prewarming": {link, all, 1, 10, ""},

@@ -12,12 +12,12 @@ import (
 const longestLists = 24 * time.Hour
 
 // cachedLists returns the remedy for the repeated lists of a bucket that does not become exclusive. It advises the
-// longer lifetime if the shorter one is set already, or would save less than half as much.
+// longer TTL if the shorter one is set already, or would save less than half as much.
 func cachedLists(s *Settings, c savings.Caused) (remedy, bool) {
 	isShortEnough := s.Lists < savings.AdvisedShared && 2*c.ExclusiveOnly <= c.Avoidable
 	r := remedy{setting: "cache.lists", action: "Set buckets[].cache.lists: 1h", givesUp: s.riskOfLists("an hour")}
 	switch {
-	case s.IsImmutable:
+	case s.IsImmutable, s.IsFollowed:
 	case isShortEnough:
 		r.action, r.givesUp, r.saving = "Set buckets[].cache.lists: 5m", s.riskOfLists("five minutes"), sharedCost
 	default:
@@ -33,13 +33,17 @@ func cachedLists(s *Settings, c savings.Caused) (remedy, bool) {
 
 // riskOfLists returns what cached lists of an age give up.
 func (s *Settings) riskOfLists(age string) string {
-	risk := "Unless a purge or an event of S3 reports a change, lists may be " + age + " old. " +
+	if s.IsFollowed {
+		return "A listing is old until the event of a change has arrived, and may be " + age + " old if the origin " +
+			"loses that event. Do not set it if a tool commits or deletes by what it lists."
+	}
+	risk := "Unless a purge or an event of S3 reports a change, listings may be " + age + " old. " +
 		"Do not set it if a tool commits or deletes by what it lists."
-	hasLifetime := s.hasRule((*object.Freshness).HasChosenLifetime)
-	if !hasLifetime || s.IsImmutable || s.IsExclusive || s.IsStrict {
+	hasTTL := s.HasProfileRules || s.hasRule((*object.Freshness).HasTTL)
+	if !hasTTL || s.IsImmutable || s.IsExclusive {
 		return risk
 	}
-	return risk + " Readers of ranges, such as GDAL, learn of an overwrite from a list, " +
+	return risk + " Readers of ranges, such as GDAL, learn of an overwrite from a listing, " +
 		"so they can mix two versions of an object."
 }
 
@@ -51,7 +55,7 @@ func (in *Input) noteOnLists(b *bucket, s *Settings) string {
 		return ""
 	}
 	if s.MemoryForLists > 0 {
-		return fmt.Sprintf("Not all repeated lists fit into memory, and advice for %s counts only those that do. "+
+		return fmt.Sprintf("Not all repeated listings fit into memory, and advice for %s counts only those that do. "+
 			"To cache all, each node needs cache.memory: %dMiB.", b.name, s.MemoryForLists>>20)
 	}
 	cost, large := rates.Cost(cause, repeated), largeShare*b.cost(&rates)
@@ -59,7 +63,7 @@ func (in *Input) noteOnLists(b *bucket, s *Settings) string {
 	if saved >= large || cost-saved <= large || s.Lists >= longestLists || s.AsksForPermissions {
 		return ""
 	}
-	return fmt.Sprintf("Lists that repeated an unchanged page in %s cost %s, but most came after a write, or "+
+	return fmt.Sprintf("Listings that repeated an unchanged page in %s cost %s, but most came after a write, or "+
 		"about an hour or more apart. A longer buckets[].cache.lists, up to 24h, saves those that repeat within it. %s",
 		b.name, in.amount(cost), s.riskOfLists("that"))
 }

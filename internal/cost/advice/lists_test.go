@@ -10,7 +10,7 @@ import (
 	"rookery/internal/object"
 )
 
-var chosenHour = object.Freshness{Default: time.Hour, HasDefault: true}
+var chosenHour = object.Freshness{Default: time.Hour}
 
 // listsEvery returns the advice and the notes for a job that repeats its lists at an interval.
 func listsEvery(interval time.Duration, s Settings) string {
@@ -53,16 +53,16 @@ func TestAdviceNamesALifetimeThatSavesTheLists(t *testing.T) {
 }
 
 func TestAdviceWarnsOfMixedVersionsOnlyWhereTheyCanMix(t *testing.T) {
-	preset := object.Freshness{IsPreset: true}
+	preset := object.Freshness{IsPreset: true, IgnoreLifetimes: true}
 	for name, c := range map[string]struct {
 		settings Settings
 		mayMix   bool
 	}{
-		"no lifetime": {Settings{}, false},
-		"an hour":     {Settings{Freshness: chosenHour}, true},
-		"lakehouse":   {Settings{HasProfile: true, Freshness: preset}, true},
-		"immutable":   {Settings{IsImmutable: true, Freshness: preset}, false},
-		"strict":      {Settings{IsStrict: true, Freshness: preset}, false},
+		"no TTL":    {Settings{Freshness: unstated}, false},
+		"an hour":   {Settings{Freshness: chosenHour}, true},
+		"lakehouse": {Settings{HasProfile: true, HasProfileRules: true, Freshness: preset}, true},
+		"immutable": {Settings{IsImmutable: true, Freshness: preset}, false},
+		"strict":    {Settings{IsStrict: true, Freshness: preset}, false},
 	} {
 		got := listsEvery(time.Minute, c.settings)
 		if !strings.Contains(got, "cache.lists") || strings.Contains(got, "mix") != c.mayMix {

@@ -1,12 +1,15 @@
 package advice
 
 import (
-	"cmp"
 	"fmt"
+	"net/http"
 	"slices"
+	"strings"
+	"time"
 
 	"rookery/internal/cost/forecast"
 	"rookery/internal/cost/savings"
+	"rookery/internal/lib/duration"
 	"rookery/internal/object"
 )
 
@@ -29,16 +32,16 @@ var subjects = map[object.Cause]string{
 	object.CauseWritten:      "First reads of uploads",
 	object.CauseExpired:      "Revalidations of unchanged objects",
 	object.CauseMaxAge:       "Revalidations of unchanged objects with a max-age or Expires of their own",
-	object.CauseNoCache:      "Confirmations of unchanged objects with Cache-Control: no-cache or max-age=0",
-	object.CauseNoLifetime:   "Confirmations of unchanged objects that have no lifetime",
-	object.CauseConfirmed:    "Confirmations of objects without a chosen lifetime",
-	object.CauseHead:         "Confirmations of clients' HEADs",
+	object.CauseNoCache:      "Revalidations of unchanged objects with Cache-Control: no-cache or max-age=0",
+	object.CauseNoLifetime:   "Revalidations of unchanged objects with a TTL of 0",
+	object.CauseConfirmed:    "Revalidations of keys for which no TTL is set",
+	object.CauseHead:         "Revalidations for clients' HEADs and ranges",
 	object.CauseRequested:    "Requests that clients' Cache-Control has caused",
 	object.CausePermission:   "Checks of clients' own signatures",
 	object.CauseNoStore:      "Reads of objects whose own headers forbid caching",
 	object.CauseExcluded:     "Reads of objects that no_store, max_size or tiers keep out of the cache",
 	object.CauseMissing:      "Requests for missing objects",
-	object.CauseRepeatedList: "Lists that repeated an unchanged page",
+	object.CauseRepeatedList: "Listings that repeated an unchanged page",
 }
 
 // remediesFor returns the remedies for a cause that the bucket does not have yet, the safest first.
@@ -59,7 +62,7 @@ func remediesFor(cause object.Cause, s *Settings, b *bucket, f *forecast.Counts)
 		add(otherRemedy(cause, s))
 	case s.IsFollowed:
 		add(mendedSubscription, s.HasFallenBack && slices.Contains(fallbackCauses, cause))
-	case cause == object.CauseConfirmed && !s.confirmsReads(): // these were counted before a lifetime was chosen
+	case cause == object.CauseConfirmed && !s.lacksTTL(): // these were counted before a TTL was set
 	case b.mayBeExclusive(s):
 		add(exclusiveProfile(cause, s))
 		if !s.IsExclusive {
@@ -77,8 +80,8 @@ func remediesFor(cause object.Cause, s *Settings, b *bucket, f *forecast.Counts)
 
 // completed fills in the parts that all remedies have.
 func (r remedy) completed(cause object.Cause, s *Settings, b *bucket) remedy {
-	if s.confirmsReads() {
-		r = besideConfirmedReads(r, cause, hasChanges(&b.total))
+	if s.lacksTTL() {
+		r = s.withFirstTTL(r, cause, hasChanges(&b.total))
 	}
 	if r.subject = subjects[cause]; r.saving == nil {
 		r.saving = avoidableCost
@@ -89,7 +92,7 @@ func (r remedy) completed(cause object.Cause, s *Settings, b *bucket) remedy {
 // fallbackCauses are the causes of the requests that a followed bucket sends because it has fallen back.
 var fallbackCauses = []object.Cause{object.CauseNoLifetime, object.CauseMissing}
 
-// lifetimeCauses are the causes of the requests for objects that a profile or a lifetime saves.
+// lifetimeCauses are the causes of the requests for objects that a profile or a TTL saves.
 var lifetimeCauses = []object.Cause{
 	object.CauseConfirmed, object.CauseExpired, object.CauseMaxAge, object.CauseNoCache, object.CauseNoLifetime,
 	object.CauseHead, object.CauseMissing,
@@ -98,14 +101,56 @@ var lifetimeCauses = []object.Cause{
 // lifetime returns the remedy for a cause that needs no profile.
 func lifetime(cause object.Cause, s *Settings) (remedy, bool) {
 	r, ok := longerLifetime(cause, s)
-	r, ok = s.withHigherCap(r, ok, cause)
-	if r.saving, r.isLifetime = sharedCost, cause != object.CauseMissing; r.isLifetime {
+	r.saving, r.isLifetime = sharedCost, cause != object.CauseMissing
+	switch cause {
+	case object.CauseMissing:
+		r, ok = s.withHigherTTL(r, ok, savings.AdvisedShared)
+		ok = ok && s.mayCacheAbsences()
+	case object.CauseMaxAge, object.CauseNoCache:
+		r, ok = s.withHigherTTL(r, ok, savings.AdvisedLifetime)
+	}
+	if r, ok = s.withHigherCap(r, ok, cause); r.isLifetime {
 		r.givesUp += " " + lostUpdates
 	}
-	if r.setting == "cache.freshness.default" && !s.Freshness.Immutable {
-		r.action += ". If no writer ever overwrites these objects, also set buckets[].cache.freshness.immutable: true"
+	if r.setting == "cache."+s.ttlKey() && cause != object.CauseMissing && !s.Freshness.Immutable {
+		r.action += ". If no writer ever overwrites these objects, also set buckets[].cache.freshness.immutable: " +
+			"true, so that HEADs and ranges do not revalidate them earlier"
 	}
 	return r, ok
+}
+
+// ttlKey returns the key of the bucket's cache section that lengthens its TTL. A section cannot have both.
+func (s *Settings) ttlKey() string {
+	hasDefault := s.Freshness.Basis == object.Fallback && !s.Freshness.IsPreset
+	if hasDefault || slices.Contains(s.OwnKeys, "freshness.default") {
+		return "freshness.default"
+	}
+	return "ttl"
+}
+
+// mayCacheAbsences reports whether negative_404 has an effect, given a long enough ttl.
+func (s *Settings) mayCacheAbsences() bool {
+	f := s.Freshness
+	f.Basis, f.Default, f.NotFound = object.UpperBound, savings.AdvisedShared, savings.AdvisedShared
+	return f.NegativeTTL(http.StatusNotFound) > 0
+}
+
+// withHigherTTL adds a higher ttl to a remedy whose own key that bound would cap. isNeeded is as for withHigherCap.
+func (s *Settings) withHigherTTL(r remedy, isNeeded bool, ttl time.Duration) (remedy, bool) {
+	if !s.hasRule(func(f *object.Freshness) bool { return f.Basis == object.UpperBound && f.Default < ttl }) {
+		return r, isNeeded
+	}
+	change := "buckets[].cache.ttl to " + duration.Format(ttl) + " wherever it limits these objects"
+	if isNeeded {
+		r.action += ". Also raise " + change
+	} else {
+		r.setting, r.action = "cache.ttl", "Raise "+change
+	}
+	if !r.isLifetime {
+		r.givesUp += " Readers may also get an old version of an object for that long."
+	}
+	r.isLifetime = true
+	return r, true
 }
 
 func avoidableCost(r *savings.Rates, cause object.Cause, c savings.Caused) float64 {
@@ -118,7 +163,7 @@ func sharedCost(r *savings.Rates, cause object.Cause, c savings.Caused) float64 
 	return avoidableCost(r, cause, c)
 }
 
-// capsLifetime reports whether a max.fresh would keep the advised lifetime from saving a cause's requests.
+// capsLifetime reports whether a max.fresh would keep the advised TTL from saving a cause's requests.
 func (s *Settings) capsLifetime(cause object.Cause) bool {
 	switch cause {
 	case object.CauseConfirmed, object.CauseHead, object.CauseMissing, object.CauseRepeatedList:
@@ -129,7 +174,7 @@ func (s *Settings) capsLifetime(cause object.Cause) bool {
 	})
 }
 
-const shorterRule = ". A rule that sets a shorter lifetime for these objects has to go too"
+const shorterRule = ". A rule that sets a shorter TTL for these objects has to go too"
 
 // withHigherCap adds a higher max.fresh to a remedy that needs it. isNeeded is false if the bucket has that remedy.
 func (s *Settings) withHigherCap(r remedy, isNeeded bool, cause object.Cause) (remedy, bool) {
@@ -153,20 +198,20 @@ func exclusiveProfile(cause object.Cause, s *Settings) (remedy, bool) {
 	return s.withoutOverrides(remedy{
 		setting: "cache.profile",
 		action:  "If all writers use the cluster, set buckets[].cache.profile: exclusive",
-		givesUp: "If anything writes straight to S3, readers may get its objects a day late, and lists an hour late. " +
-			"That can cause loss of data, for example if a backup tool deletes by an old list.",
+		givesUp: "If anything writes directly to S3, readers may get its objects a day late, and listings an hour " +
+			"late. That can cause loss of data, for example if a backup tool deletes by an old listing.",
 	}, cause)
 }
 
 // withoutOverrides adds to the advice for a profile the changes without which it would not save a cause's requests.
 func (s *Settings) withoutOverrides(r remedy, cause object.Cause) (remedy, bool) {
-	key, isShort := s.overridingKey(cause)
+	keys := s.overridingKeys(cause)
+	isShort, named := len(keys) > 0, "buckets[].cache."+strings.Join(keys, " and buckets[].cache.")
 	switch {
 	case !s.IsExclusive && isShort:
-		r.action += fmt.Sprintf(", and remove buckets[].cache.%s, which would override it", key)
+		r.action += ", and remove " + named + ", which would override it"
 	case isShort:
-		r.setting = "cache." + key
-		r.action = fmt.Sprintf("Remove buckets[].cache.%s, which overrides the bucket's profile", key)
+		r.setting, r.action = "cache."+keys[0], "Remove "+named+", which overrides the bucket's profile"
 	}
 	if len(s.Rules) > 0 && cause != object.CauseRepeatedList {
 		r.action += shorterRule
@@ -174,60 +219,77 @@ func (s *Settings) withoutOverrides(r remedy, cause object.Cause) (remedy, bool)
 	return s.withHigherCap(r, !s.IsExclusive || isShort, cause)
 }
 
-// overridingKey returns the bucket's own key that would keep a profile from saving a cause's requests.
-func (s *Settings) overridingKey(cause object.Cause) (key string, ok bool) {
+// overridingKeys returns the bucket's own keys that would keep a profile from saving a cause's requests.
+func (s *Settings) overridingKeys(cause object.Cause) (keys []string) {
+	add := func(key string, isShort bool) {
+		if isShort && slices.Contains(s.OwnKeys, key) {
+			keys = append(keys, key)
+		}
+	}
 	switch f := &s.Freshness; {
 	case cause == object.CauseHead:
-		key, ok = "freshness.on_head", f.OnHead != object.ConfirmNever
+		add("freshness.on_head", f.OnHead != object.ConfirmNever)
 	case cause == object.CauseMissing:
-		key, ok = "freshness.negative_404", f.NotFound < savings.AdvisedExclusive
+		add("freshness.negative_404", f.NotFound < savings.AdvisedExclusive)
+		add("ttl", f.Default < savings.AdvisedExclusive)
 	case cause == object.CauseRepeatedList:
-		key, ok = "lists", s.Lists < savings.AdvisedExclusive
+		add("lists", s.Lists < savings.AdvisedExclusive)
 	case f.Override.Fresh != nil && slices.Contains(s.OwnKeys, "freshness.override.fresh"):
-		key, ok = "freshness.override.fresh", *f.Override.Fresh < savings.AdvisedLifetime
+		add("freshness.override.fresh", *f.Override.Fresh < savings.AdvisedLifetime)
+		add("ttl", f.Default < savings.AdvisedLifetime)
 	default:
-		key, ok = "freshness.default", f.Default < savings.AdvisedLifetime
+		add(s.ttlKey(), f.Default < savings.AdvisedLifetime)
 	}
-	return key, ok && slices.Contains(s.OwnKeys, key)
+	return keys
 }
 
-const dayLate = "Unless a purge or an event of S3 ends it, readers may get an old version of an object for a day."
+const dayLate = "Unless a purge or an event of S3 invalidates it, " +
+	"readers may get an old version of an object for a day."
 
 // longerLifetime returns the remedy for a bucket that may have other writers.
 func longerLifetime(cause object.Cause, s *Settings) (remedy, bool) {
 	f := &s.Freshness
 	switch cause {
 	case object.CauseConfirmed:
-		return chosenLifetime, true
+		return remedy{
+			setting: "cache.ttl", action: "Set " + s.firstTTL(),
+			givesUp: "Unless a purge or an event of S3 invalidates it, " +
+				"readers may get an old version of an object for an hour.",
+		}, true
 	case object.CauseHead:
 		return remedy{
 			setting: "cache.freshness.on_head", action: "Set buckets[].cache.freshness.on_head: never",
-			givesUp: "A tool that opens a file with a HEAD may mix two versions of it, if it is overwritten at S3.",
+			givesUp: "A tool that reads a file in ranges may mix two versions of it, if it is overwritten at S3.",
 		}, s.hasRule(func(f *object.Freshness) bool { return f.OnHead != object.ConfirmNever })
 	case object.CauseMissing:
 		return remedy{
 			setting: "cache.freshness.negative_404", action: "Set buckets[].cache.freshness.negative_404: 5m",
 			givesUp: "Unless a purge or an event of S3 reports it, a new object may seem missing for five minutes. " +
-				"Do not set it if a tool looks for a table's next commit by its name, as Delta Lake does.",
+				"Do not set it if a tool looks for a table's next commit by its key, as Delta Lake does.",
 		}, f.NotFound < savings.AdvisedShared
 	case object.CauseMaxAge, object.CauseNoCache:
 		const override = "buckets[].cache.freshness.override.fresh: 24h"
 		action := "Give them a max-age of a day, or set " + override
-		if s.confirmsReads() { // a header chooses no lifetime
+		if s.lacksTTL() { // a header then does not count
 			action = "Set " + override
 		}
 		r := remedy{setting: "cache.freshness.override.fresh", action: action, givesUp: dayLate}
 		return r, f.Override.Fresh == nil
 	}
-	action := "Set buckets[].cache.freshness.default: 24h"
+	setting := "cache." + s.ttlKey()
+	action := "Set buckets[]." + setting + ": 24h"
 	switch {
 	case s.HasProfile && f.Default == 0:
 		action += ", which overrides the profile"
 	case len(s.Rules) > 0 || f.Override.Fresh != nil:
-		action += ", and raise a shorter lifetime that a rule or an override gives these objects"
+		action += ", and raise a shorter TTL that a rule or an override gives these objects"
 	}
-	isShort := func(f *object.Freshness) bool { return *cmp.Or(f.Override.Fresh, &f.Default) < savings.AdvisedLifetime }
-	return remedy{setting: "cache.freshness.default", action: action, givesUp: dayLate}, s.hasRule(isShort)
+	isShort := func(f *object.Freshness) bool {
+		uncapped := *f
+		uncapped.Max.Fresh = nil // withHigherCap raises that
+		return uncapped.Lifetime(&object.Info{}).Fresh < savings.AdvisedLifetime
+	}
+	return remedy{setting: setting, action: action, givesUp: dayLate}, s.hasRule(isShort)
 }
 
 // hasRule reports whether the bucket's own settings, or those of one of its rules, match.
@@ -236,7 +298,7 @@ func (s *Settings) hasRule(matches func(*object.Freshness) bool) bool {
 		slices.ContainsFunc(s.Rules, func(r object.FreshnessRule) bool { return matches(&r.Freshness) })
 }
 
-// otherRemedy returns the remedies that are no lifetime.
+// otherRemedy returns the remedies that are no TTL.
 func otherRemedy(cause object.Cause, s *Settings) (remedy, bool) {
 	switch cause {
 	case object.CauseWritten:
@@ -265,14 +327,14 @@ func otherRemedy(cause object.Cause, s *Settings) (remedy, bool) {
 			setting: "cache.freshness.ignore_origin",
 			action: "Remove no-store and private from their Cache-Control, " +
 				"or set buckets[].cache.freshness.ignore_origin: true",
-			givesUp: "The nodes then keep these objects on their disks, and serve them until their lifetime ends.",
+			givesUp: "The nodes then keep these objects on their disks, and serve them until their TTL ends.",
 		}, !s.Freshness.IgnoreOrigin
 	case object.CauseExcluded:
 		return remedy{
 			setting: "cache.freshness.max_size",
 			action: "Remove buckets[].cache.freshness.no_store or raise buckets[].cache.freshness.max_size, " +
 				"also in buckets[].cache.rules, or add disk to buckets[].cache.tiers",
-			givesUp: "These objects then take room from others, and are served until their lifetime ends.",
+			givesUp: "These objects then take room from others, and are served until their TTL ends.",
 		}, true
 	}
 	return remedy{}, false
@@ -291,11 +353,13 @@ func largerDisks(f *forecast.Counts) remedy {
 			share = 1 - (f.Misses[factor]-least)/max(f.Misses[forecast.Today]-least, 1)
 		}
 	}
+	size, bound := fmt.Sprintf("%g times as large", forecast.Factors[factor]), ""
+	if f.Misses[forecast.Today] <= least { // as after a restart, which ends the simulation
+		size, bound = "larger (the what-if cannot say yet by how much)", "up to "
+	}
 	return remedy{
-		setting: "cache.disk",
-		action: fmt.Sprintf(
-			"Make cache.disk %g times as large, or give these objects a reserve in buckets[].cache.reserves",
-			forecast.Factors[factor]),
+		setting: "cache.disk", bound: bound,
+		action:  "Make cache.disk " + size + ", or give these objects a reserve in buckets[].cache.reserves",
 		givesUp: "The saving leaves out the price of the disks. A reserve takes its room from other objects.",
 		saving: func(r *savings.Rates, cause object.Cause, c savings.Caused) float64 {
 			return share * r.Cost(cause, c)

@@ -30,7 +30,7 @@ type Options struct {
 	Simulated func(key object.Key, pin object.Pin, offset, length int64) forecast.Presence
 	// HasWrites reports whether a bucket accepts writes.
 	HasWrites func(bucket string) bool
-	// HasFallenBack reports whether a bucket has the profile followed, but its lifetimes do not hold now.
+	// HasFallenBack reports whether a bucket has the profile followed, but its TTLs do not hold now.
 	HasFallenBack func(bucket string) bool
 	// ListBytes returns how many bytes of compressed lists the nodes can cache together.
 	ListBytes func() int64
@@ -66,16 +66,17 @@ type Explainer struct {
 // New returns an Explainer.
 func New(o Options) *Explainer { return &Explainer{o: o, seed: maphash.MakeSeed()} }
 
-// HasFallenBack reports whether a bucket's confirmations are due to its failed subscription at present.
+// HasFallenBack reports whether a bucket's revalidations are due to its failed subscription at present.
 func (e *Explainer) HasFallenBack(bucket string) bool { return e.o.HasFallenBack(bucket) }
 
 // Explain returns the cause of a request, and how avoidable it was, from 0 to 1.
 func (e *Explainer) Explain(r *object.Reply) (cause object.Cause, avoidable float64) {
-	if r.Query != nil {
-		return e.explainQuery(r)
-	}
 	m := r.Motive
 	switch {
+	case m != nil && m.Cause == object.CauseCheck:
+		return object.CauseCheck, 0
+	case r.Query != nil:
+		return e.explainQuery(r)
 	case r.IsBackground && e.IsPrewarming != nil && e.IsPrewarming(r.Key):
 		return object.CausePrewarm, 0
 	case r.Err != nil && !errors.Is(r.Err, object.ErrNotModified):
@@ -91,22 +92,22 @@ func (e *Explainer) Explain(r *object.Reply) (cause object.Cause, avoidable floa
 }
 
 // explainRead is for a read with a motive that has found its object.
-func (e *Explainer) explainRead(r *object.Reply, m *object.Motive) (cause object.Cause, avoidable float64) {
+func (e *Explainer) explainRead(r *object.Reply, m *object.Motive) (object.Cause, float64) {
 	switch {
 	case m.Cause == object.CauseRequested && m.Cached == nil: // the client has forbidden to store it
-		return m.Cause, e.repeated(r, m.Rules.Default)
+		return m.Cause, avoidable(e.sinceLast(r), m.Rules.Advised().Default)
 	case r.Info != nil && !m.Rules.Lifetime(r.Info).Keep:
 		return e.explainUnstorable(r, r.Info)
 	case m.Cached == nil:
 		return e.explainMiss(r, m.Cause), 0
 	case !m.Rules.Lifetime(m.Cached).Keep: // a further GET of such an object
 		return e.explainUnstorable(r, m.Cached)
-	case r.Info != nil && !isSame(m.Cached, r.Info):
+	case r.Info != nil && !isSame(m.Cached, r.Info), r.Fetched != nil && m.Cause == object.CauseChanged:
 		return object.CauseChanged, 0
 	case r.Fetched != nil && m.Cached.Strong(): // the reader needed these bytes anyway
 		return e.explainMiss(r, object.CauseUncached), 0
 	}
-	return e.explainConfirmation(m)
+	return e.explainRevalidation(m)
 }
 
 // isSame is object.Info.IsConfirmedBy that also accepts weak ETags.
@@ -123,11 +124,11 @@ func (e *Explainer) explainUnstorable(r *object.Reply, info *object.Info) (objec
 	} else {
 		advised.IgnoreOrigin = true
 	}
-	life := advised.Lifetime(info)
+	life := advised.Advised().Lifetime(info)
 	if !life.Keep {
 		return cause, 0
 	}
-	return cause, e.repeated(r, life.Fresh)
+	return cause, avoidable(e.sinceLast(r), life.Fresh)
 }
 
 func (e *Explainer) explainError(r *object.Reply) (object.Cause, float64) {
@@ -138,12 +139,17 @@ func (e *Explainer) explainError(r *object.Reply) (object.Cause, float64) {
 		return object.CauseChanged, 0
 	case !isMissing:
 		return object.CauseRefused, 0
-	case m != nil && m.Cause == object.CauseConfirmed:
-		return m.Cause, e.repeated(r, m.Rules.NotFound)
 	case m != nil && (m.Cause == object.CauseNoLease || m.Cause == object.CauseRequested):
 		return m.Cause, 0
 	}
-	return object.CauseMissing, e.repeated(r, e.advisedForNames(r.Key.Bucket))
+	ago := e.sinceLast(r)
+	if m := r.Motive; m != nil && !m.Rules.IsStated() {
+		advised := m.Rules.Advised()
+		if ttl := advised.NegativeTTL(http.StatusNotFound); ago < ttl {
+			return object.CauseConfirmed, avoidable(ago, ttl)
+		}
+	}
+	return object.CauseMissing, avoidable(ago, e.advisedForNames(r.Key.Bucket))
 }
 
 // explainMiss refines the cause of a request for something that is not stored.
@@ -157,9 +163,6 @@ func (e *Explainer) explainMiss(r *object.Reply, cause object.Cause) object.Caus
 		pin, length = r.Info.Pin(), r.Info.Size
 	}
 	pin.Version = object.VersionOf(pin.ETag, pin.Size)
-	if r.IsBackground {
-		return object.CausePrewarm
-	}
 	if cause == object.CauseUncached {
 		cause = e.causeOfAbsence(r.Key, e.o.Simulated(r.Key, pin, offset, length))
 	}
@@ -188,38 +191,46 @@ func (e *Explainer) causeOfAbsence(key object.Key, presence forecast.Presence) o
 	return cause
 }
 
-// explainConfirmation is for a revalidation that has found the same version.
-func (e *Explainer) explainConfirmation(m *object.Motive) (object.Cause, float64) {
-	age, own := e.o.Now().Sub(m.Cached.Validated), m.Rules.Lifetime(m.Cached).Fresh
+// explainRevalidation is for a revalidation that has found the same version.
+func (e *Explainer) explainRevalidation(m *object.Motive) (object.Cause, float64) {
+	age, rules := e.o.Now().Sub(m.Cached.Validated), m.Rules.Advised()
 	switch m.Cause {
 	case object.CauseHead, object.CauseRequested, object.CauseConfirmed:
-		return m.Cause, avoidable(age, own)
+		return m.Cause, avoidable(age, rules.Lifetime(m.Cached).Fresh)
 	case object.CauseExpired:
-		advised := object.Freshness{Default: savings.AdvisedLifetime, IgnoreLifetimes: true}
-		return expiry(m.Rules.FollowsHeaders(m.Cached), own), avoidable(age, advised.Lifetime(m.Cached).Fresh)
+		cause, advised := expiry(&rules, m.Cached)
+		return cause, avoidable(age, advised)
 	}
 	return m.Cause, 0
 }
 
-// expiry returns the cause for an object whose lifetime has ended.
-func expiry(isFromHeader bool, lifetime time.Duration) object.Cause {
-	switch {
-	case isFromHeader && lifetime == 0:
-		return object.CauseNoCache
-	case isFromHeader:
-		return object.CauseMaxAge
-	case lifetime == 0:
-		return object.CauseNoLifetime
+// expiry returns the cause for an object whose TTL has ended, and its TTL under the advice for that cause.
+func expiry(rules *object.Freshness, info *object.Info) (object.Cause, time.Duration) {
+	own, isFromHeader := rules.Lifetime(info).Fresh, rules.FollowsHeaders(info)
+	ttl := object.Freshness{Default: savings.AdvisedLifetime, IgnoreLifetimes: true}.Lifetime(info).Fresh
+	if isFromHeader && rules.Basis == object.UpperBound {
+		// If the key ttl is shorter than the header's TTL, that key is the cause. The header limits a longer one.
+		if ofHeader := (object.Freshness{}).Lifetime(info).Fresh; rules.Default < min(ofHeader, ttl) {
+			ttl, isFromHeader = min(ofHeader, ttl), false
+		}
 	}
-	return object.CauseExpired
+	switch {
+	case isFromHeader && own == 0:
+		return object.CauseNoCache, ttl
+	case isFromHeader:
+		return object.CauseMaxAge, ttl
+	case own == 0:
+		return object.CauseNoLifetime, ttl
+	}
+	return object.CauseExpired, ttl
 }
 
-// avoidable returns how much of a request a lifetime would have saved, if the last equal one was so long ago.
-func avoidable(ago, lifetime time.Duration) float64 {
-	if ago >= lifetime || lifetime <= 0 {
+// avoidable returns how much of a request a TTL would have saved, if the last equal one was so long ago.
+func avoidable(ago, ttl time.Duration) float64 {
+	if ago >= ttl || ttl <= 0 {
 		return 0
 	}
-	return 1 - max(ago, 0).Seconds()/lifetime.Seconds()
+	return 1 - max(ago, 0).Seconds()/ttl.Seconds()
 }
 
 // AvoidableIfShared converts how much of one request savings.AdvisedExclusive would have saved into how much
@@ -229,7 +240,7 @@ func AvoidableIfShared(ifExclusive float64) float64 {
 	return avoidable(ago, savings.AdvisedShared)
 }
 
-// advisedForNames returns the lifetime that advice suggests for the 404s of a bucket.
+// advisedForNames returns the TTL that advice suggests for the 404s of a bucket.
 func (e *Explainer) advisedForNames(bucket string) time.Duration {
 	if e.o.HasWrites(bucket) {
 		return savings.AdvisedExclusive

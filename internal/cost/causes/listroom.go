@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"rookery/internal/cost/savings"
-	"rookery/internal/object"
 )
 
 // listRoom estimates how much memory cached lists need so that a repeated page is a hit. The page must outlast the
@@ -14,6 +13,7 @@ import (
 type listRoom struct {
 	mu    sync.Mutex
 	sent  int64       // the compressed bytes of all pages
+	pages int64       // their number
 	began int64       // of this hour, in nanoseconds since 1970
 	hours [2]listHour // this one and the last
 }
@@ -23,26 +23,19 @@ type listHour struct {
 	lacked    int64 // the largest need that did not fit
 }
 
-// compressedSize estimates the memory of a cached page from above: each name is random after the part that it shares
-// with its neighbour.
-func compressedSize(entries []object.ListEntry) int64 {
-	const perPage, perName = 1024, 36
-	size, previous := perPage, ""
-	for i := range entries {
-		name, shared := entries[i].Name, 0
-		for shared < min(len(name), len(previous)) && name[shared] == previous[shared] {
-			shared++
-		}
-		size, previous = size+perName+(len(name)-shared)*3/4, name
-	}
-	return int64(size)
-}
+// unknownSize stands for the size of a page of which another node has sent only the ID. The mean size is assumed.
+const unknownSize = -1
 
-// sight records a page, and returns its last sighting. fits says whether the page would still be cached since then.
-func (e *Explainer) sight(now sighting, entries []object.ListEntry) (last sighting, ok, fits bool) {
-	r, size, room := &e.listRoom, compressedSize(entries), e.o.ListBytes()
+// sight records a page with its compressed size, and returns its last sighting. fits says whether the page would still
+// be cached since then.
+func (e *Explainer) sight(now sighting, size int64) (last sighting, ok, fits bool) {
+	r, room := &e.listRoom, e.o.ListBytes()
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if size == unknownSize {
+		size = r.sent / max(r.pages, 1)
+	}
+	r.pages++
 	if time.Duration(now.at-r.began) >= savings.AdvisedExclusive {
 		r.began, r.hours = now.at, [2]listHour{{}, r.hours[0]}
 	}

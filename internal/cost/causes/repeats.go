@@ -40,9 +40,9 @@ func (r *repeats) swap(now sighting) (last sighting, ok bool) {
 	return last, last.hash == now.hash
 }
 
-// repeated returns how avoidable a read would be if its response lasted for a lifetime. The response has a version, or
-// is a 404. A write or a purge in between would have ended it.
-func (e *Explainer) repeated(r *object.Reply, lifetime time.Duration) float64 {
+// sinceLast returns how long ago an equal read got the same response, which has a version or is a 404. It returns
+// object.AnyAge if there was none, or if a write or a purge in between would have ended that response.
+func (e *Explainer) sinceLast(r *object.Reply) time.Duration {
 	id := struct {
 		key    object.Hash
 		etag   string
@@ -56,9 +56,9 @@ func (e *Explainer) repeated(r *object.Reply, lifetime time.Duration) float64 {
 	now := e.o.Now().UnixNano()
 	last, ok := e.repeats.swap(sighting{hash: maphash.Comparable(e.seed, id), at: now, index: e.o.Purges.PurgeIndex()})
 	if !ok || e.o.Purges.IsPurgedSince(r.Key, last.index) {
-		return 0
+		return object.AnyAge
 	}
-	return avoidable(time.Duration(now-last.at), lifetime)
+	return time.Duration(now - last.at)
 }
 
 // explainQuery finds out whether a list has got the same page as the last equal request. That is only avoidable if no
@@ -72,7 +72,7 @@ func (e *Explainer) explainQuery(r *object.Reply) (object.Cause, float64) {
 		return object.CauseList, 0
 	}
 	now := e.sightingOf(object.PageIDOf(q, r.Document))
-	last, ok, fits := e.sight(now, r.Document.Entries)
+	last, ok, fits := e.sight(now, r.Document.CompressedBytes)
 	switch {
 	case !ok || last.content != now.content:
 		return object.CauseList, 0
@@ -84,8 +84,12 @@ func (e *Explainer) explainQuery(r *object.Reply) (object.Cause, float64) {
 
 // Listed records a list that S3 has sent to another node, because a cached page would have served this node too.
 func (e *Explainer) Listed(l *object.Listing) {
+	size := int64(unknownSize)
+	if len(l.Entries) > 0 {
+		size = object.CompressedPageBytes(len(l.Entries), func(i int) string { return l.Entries[i].Name })
+	}
 	if l.Page != (object.PageID{}) {
-		e.sight(e.sightingOf(l.Page), l.Entries)
+		e.sight(e.sightingOf(l.Page), size)
 	}
 }
 

@@ -62,7 +62,7 @@ func caveatsOfLogs(r *Report, o *Options) (all caveats) {
 		"CloudFront sent %d of the requests. AWS charges nothing for bytes from S3 or from nodes in AWS to "+
 			"CloudFront, so use the preset same_region for them.", r.Gaps.FromCloudFront)
 	all.add(r.Gaps.Variants > 0,
-		"Reads of variants, such as resized pictures: %d. Each variant counts as an object of its own at S3. "+
+		"Reads of variants, such as resized images: %d. Each variant counts as an object of its own at S3. "+
 			"Real nodes fetch its source instead, once for all its variants.", r.Gaps.Variants)
 	all.add(r.Gaps.FormerSizes > 0,
 		"About %d reads found an object with a size that it had before. Each counts as a miss. If they are variants, "+
@@ -75,8 +75,8 @@ func caveatsOfLogs(r *Report, o *Options) (all caveats) {
 func caveatsOfModel(r *Report, o *Options) (all caveats) {
 	best := &r.Scenarios[r.Recommendation.Scenario]
 	all.add(best.Revalidations > best.Total.S3Requests/10,
-		"%.0f %% of the nodes' requests to S3 only confirm a cached object. "+
-			"Logs have no Cache-Control, so the lifetimes are those of the configuration. "+
+		"%.0f %% of the nodes' requests to S3 only revalidate a cached object. "+
+			"Logs have no Cache-Control, so the TTLs are those of the configuration. "+
 			"If objects may be cached for longer, try --ttl.",
 		min(100, 100*float64(best.Revalidations)/float64(best.Total.S3Requests)))
 	all.add(slices.ContainsFunc(r.Scenarios, func(s Scenario) bool { return s.Overloaded }),

@@ -71,8 +71,10 @@ type fetched struct {
 // readChunks simulates the reads of a Get's chunks. isCold says that the owner did not have the object's info.
 func (c *cluster) readChunks(q *read, isCold bool) {
 	first, end := object.ChunkOf(q.from), object.Chunks(q.to)
-	isOpen := false // a GET has reached the end of the last chunk
+	isOpen := false              // a GET has reached the end of the last chunk
+	reads, firstGets := 0.0, 0.0 // for how many reads this one stands, and its GETs in its first extent
 	for _, p := range q.chunks {
+		reads += float64(p.weight) / float64(end-first)
 		if c.readCopy(q, p) {
 			isOpen = false
 			continue
@@ -87,10 +89,29 @@ func (c *cluster) readChunks(q *read, isCold bool) {
 		default:
 			c.used.gets += float64(f.gets)
 		}
+		if object.ExtentOf(p.number*object.ChunkBytes) == object.ExtentOf(q.from) {
+			firstGets = c.used.gets
+		}
 		c.countMiss(q, p, &f)
 		isOpen = f.blocks.has(chunkBlocks - 1)
 	}
+	c.countRevalidation(q, reads, firstGets)
 	c.readAhead(q)
+}
+
+// countRevalidation adjusts the requests of a Get that stands for some reads, and has sent firstGets GETs in its first
+// extent. The GET for the first missing bytes also revalidates the object.
+func (c *cluster) countRevalidation(q *read, reads, firstGets float64) {
+	switch {
+	case q.is(strong) && firstGets > 0:
+		if c.isExact {
+			firstGets = 1
+		}
+		c.used.gets, c.used.revalidations = c.used.gets-firstGets, 0
+	case q.isCheckDue && firstGets == 0 && c.used.heads == 0 && !c.isWhole(q):
+		c.used.heads += reads
+		c.used.revalidations += reads
+	}
 }
 
 // countMiss counts a read as a miss if its first bytes come from S3, as the ledger does.

@@ -19,7 +19,7 @@ const (
 type usage struct {
 	misses             float64 // reads whose first bytes, or whose headers, came from S3
 	gets, heads, lists float64
-	revalidations      float64 // they are in heads too
+	revalidations      float64 // they are in heads too, or in the demand
 	bytes, zoneBytes   float64
 }
 
@@ -35,7 +35,7 @@ func (u *usage) add(other *usage) {
 
 // entry is a cached chunk. That of an object's first chunk also has its info, even without any bytes.
 type entry struct {
-	// validated is when S3 last confirmed the info. For other chunks it is when they were read ahead, until their
+	// validated is when the info was last revalidated. For other chunks it is when they were read ahead, until their
 	// first read.
 	validated int64
 	version   uint32
@@ -102,6 +102,9 @@ func (c *cluster) serve(q *read) {
 	default:
 		c.serveObject(q)
 	}
+	if q.is(strong) { // countDemand has counted its request
+		c.used.heads = 0
+	}
 	if c.used != (usage{}) {
 		c.usage.months[q.month].add(&c.used)
 		c.usage.prefixes[q.cell.prefix].add(&c.used)
@@ -121,9 +124,9 @@ func (c *cluster) route(q *read) {
 func below(hash uint64, n int) int { return int(hash >> 32 * uint64(n) >> 32) }
 
 // serveCached simulates a 404 or a list, which are cached for a fixed time. cost is that of one request to S3.
-func (c *cluster) serveCached(q *read, lifetime int64, cost usage) {
+func (c *cluster) serveCached(q *read, ttl int64, cost usage) {
 	e := c.answers.Get(q.key + c.salt)
-	if e != nil && e.version == q.version && q.time-e.validated < lifetime {
+	if e != nil && e.version == q.version && q.time-e.validated < ttl {
 		return
 	}
 	w := float64(q.infoWeight)
@@ -162,8 +165,7 @@ func (c *cluster) inMemory(q *read, node int) (entry, bool) {
 		return entry{}, false
 	}
 	e := c.memory.Get(q.key + saltOf(node))
-	if e == nil || e.version != q.version || q.time-e.validated >= q.policy.fresh ||
-		q.isConfirmed(q.time-e.validated, true) {
+	if e == nil || e.version != q.version || q.revalidates(q.time-e.validated, true) {
 		return entry{}, false
 	}
 	return *e, true
@@ -187,12 +189,13 @@ func (c *cluster) countTransfer(bytes int64) {
 	}
 }
 
-// isConfirmed reports whether the read is a HEAD that S3 must confirm. isWhole says that all bytes are cached.
-func (q *read) isConfirmed(age int64, isWhole bool) bool {
-	return q.kind == logs.Head && !q.is(versioned) && q.policy.confirmsHead(age, isWhole)
+// revalidates reports whether the read revalidates an info of that age. isWhole says that all bytes are cached.
+func (q *read) revalidates(age int64, isWhole bool) bool {
+	isCheckedHead := q.kind == logs.Head && !q.is(versioned) && q.policy.revalidatesHead(age, isWhole)
+	return age >= q.policy.ttl(&q.record) || isCheckedHead
 }
 
-// isWhole reports whether the owner has all bytes of a HEAD's object, as far as the sample shows. Like a node, it
+// isWhole reports whether the owner has all bytes of a read's object, as far as the sample shows. Like a node, it
 // cannot tell for several extents.
 func (c *cluster) isWhole(q *read) bool {
 	if sizeOrMax(q.size) > object.ExtentBytes {
@@ -224,7 +227,7 @@ func (c *cluster) lookUp(q *read) (info entry, isCold bool) {
 		c.disks.Read(q.key + c.salt)
 	}
 	age := q.time - e.validated
-	if age >= q.policy.fresh || q.isConfirmed(age, false) && q.isConfirmed(age, c.isWhole(q)) {
+	if q.revalidates(age, false) && q.revalidates(age, c.isWhole(q)) {
 		c.used.heads += w // or a conditional GET, which has the same price
 		c.used.revalidations += w
 		e.validated = q.time

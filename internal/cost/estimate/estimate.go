@@ -20,7 +20,7 @@ const (
 )
 
 // ErrNoReads says that the logs have nothing to simulate.
-var ErrNoReads = errors.New("the logs have no reads or lists")
+var ErrNoReads = errors.New("the logs have no reads or listings")
 
 // Run reads the logs and returns the estimate. With ErrNoReads, the report has only Input and Gaps.
 func Run(ctx context.Context, o Options, files logs.Files) (*Report, error) {

@@ -63,6 +63,7 @@ func estimate(t testing.TB, change func(*Options), lines ...string) *Report {
 func TestRulesOfTheNodes(t *testing.T) {
 	missing := func(seconds float64) string { return line(seconds, "GET", "a", 404, "bytes=200") }
 	list := func(seconds float64) string { return line(seconds, "GET", `""`, 200, "bytes=50 source=origin") }
+	unstated := func(b *Bucket) { b.Freshness.Basis = object.Unstated }
 	write := line(1, "PUT", "a", 200, "bytes=0")
 	noSize := func(n int) string {
 		return line(float64(n), "GET", "a", 206, fmt.Sprintf(`bytes=%d range="bytes=%d-"`, mib, n*mib))
@@ -82,7 +83,7 @@ func TestRulesOfTheNodes(t *testing.T) {
 		{"stale", nil, []string{get(0, "a", 100), get(3600, "a", 100), get(3601, "a", 100)}, 2, 3, 2, 100},
 		{"not in order", nil, []string{get(3600, "a", 100), get(0, "a", 100), get(5400, "a", 100)}, 2, 3, 2, 100},
 		{
-			"longer lifetime", func(b *Bucket) { b.SetLifetime(2 * time.Hour) },
+			"longer TTL", func(b *Bucket) { b.SetTTL(2 * time.Hour) },
 			[]string{get(0, "a", 100), get(3600, "a", 100)},
 			1, 2, 1, 100,
 		},
@@ -105,13 +106,28 @@ func TestRulesOfTheNodes(t *testing.T) {
 		{"HEAD of a whole object", nil, []string{get(0, "a", 2*mib), head(5, 2*mib)}, 1, 2, 1, 2 * mib},
 		{"HEAD of a part", nil, []string{part(0, 0, 10, 2*mib), head(0.5, 2*mib), head(5, 2*mib)}, 2, 3, 2, 64 * kib},
 		{"HEAD of a first chunk", nil, []string{part(0, 0, mib, 2*mib), head(5, 2*mib)}, 1, 2, 2, mib},
+		{"ranges of a part", nil, []string{part(0, 0, 10, 2*mib), part(0.5, 0, 10, 2*mib), part(5, 0, 10, 2*mib)}, 2, 3, 2, 64 * kib},
+		{"ranges of a whole object", nil, []string{get(0, "a", 2*mib), part(5, 0, 10, 2*mib)}, 1, 2, 1, 2 * mib},
+		{"no TTL", unstated, []string{get(0, "a", 100), get(0.1, "a", 100), get(0.2, "a", 100)}, 2, 3, 3, 100},
+		{"404s without a TTL", unstated, []string{missing(0), missing(1)}, 0, 2, 2, 0},
+		{"404s with a short TTL", func(b *Bucket) { b.SetTTL(2 * time.Second) }, []string{missing(0), missing(1), missing(2)}, 0, 3, 2, 0},
+		{
+			"no read-ahead without a TTL", unstated, []string{
+				part(0, 0, mib, 8*mib), part(1, mib, mib, 8*mib), part(2, 2*mib, mib, 8*mib),
+			}, 0, 3, 3, 3 * mib,
+		},
 		{"lists", nil, []string{list(0), list(2)}, 0, 20, 20, 100},
 		{"cached lists", func(b *Bucket) { b.Lists = time.Minute }, []string{list(0), list(0.5), write, list(2), list(70)}, 0, 40, 30, 150},
 		{"too large", func(b *Bucket) { b.Freshness.MaxSize = 99 }, []string{get(0, "a", 100), get(1, "a", 100)}, 0, 2, 2, 200},
 		{"rule", func(b *Bucket) {
 			b.Rules = object.FreshnessRules{{Match: "a*", Freshness: object.Freshness{Unstored: true}}}
 		}, []string{get(0, "a", 1), get(1, "a", 1), get(0, "b", 1), get(1, "b", 1)}, 1, 4, 3, 3},
-		{"a GET for each extent", nil, []string{get(0, "a", 130*mib), part(1, 100*mib, 10, 130*mib)}, 1, 2, 3, 130 * mib},
+		{"a GET for each extent", nil, []string{get(0, "a", 60*mib), get(0, "b", 130*mib)}, 0, 2, 4, 190 * mib},
+		{
+			"a range of a later extent", func(b *Bucket) { b.Freshness.OnHead = object.ConfirmNever },
+			[]string{get(0, "a", 130*mib), part(1, 100*mib, 10, 130*mib)},
+			1, 2, 3, 130 * mib,
+		},
 		{"abandoned", nil, []string{line(0, "GET", "a", 200, "bytes=10 size=50000000")}, 0, 1, 1, mib},
 		{"blocks", nil, []string{part(0, 10, 10, 2*mib), part(0, 100, 10, 2*mib), part(0, mib-1, 2, 2*mib)}, 1, 3, 2, 3 * 64 * kib},
 		{
@@ -229,9 +245,20 @@ func TestOrderOfLinesDoesNotMatter(t *testing.T) {
 }
 
 func TestASampleIsEnough(t *testing.T) {
+	for _, ttl := range []time.Duration{time.Hour, 0} {
+		t.Run(ttl.String(), func(t *testing.T) { compareWithSample(t, ttl) })
+	}
+}
+
+func compareWithSample(t *testing.T, ttl time.Duration) {
 	lines, disks := skewed(50_000, 120_000), []int64{2 << 30, 32 << 30}
-	all := estimate(t, func(o *Options) { o.Disks = disks }, lines...)
-	sampled := estimate(t, func(o *Options) { o.Disks, o.entries = disks, 4*12_000 }, lines...)
+	withEntries := func(entries int) *Report {
+		return estimate(t, func(o *Options) {
+			o.Disks, o.entries = disks, entries
+			o.Buckets[object.Every].SetTTL(ttl)
+		}, lines...)
+	}
+	all, sampled := withEntries(0), withEntries(4*12_000)
 	if all.Sample != 1 || sampled.Sample < 4 || all.Scenarios[0].Total.HitRatio > all.Scenarios[1].Total.HitRatio-0.02 {
 		t.Fatalf("samples of 1 in %d and %d, %+v", all.Sample, sampled.Sample, all.Scenarios)
 	}
@@ -290,7 +317,7 @@ func TestCaveatsNameWhatTheLogsLack(t *testing.T) {
 		"lack ranges: 1 reads":     line(0, "GET", "a", 206, "bytes=5 size=10"),
 		"lack sizes: the lines of": line(0, "GET", "a", 206, `bytes=5 range="bytes=0-4"`),
 		"without any request: 39":  get(40*24*3600, "b", 1),
-		"only confirm":             get(4000, "a", 10),
+		"only revalidate":          get(4000, "a", 10),
 	} {
 		for log, want := range map[string]bool{get(0, "a", 10): false, get(0, "a", 10) + lacking: true} {
 			if caveats := estimate(t, nil, log).Caveats; strings.Contains(strings.Join(caveats, ""), text) != want {

@@ -153,7 +153,7 @@ func (in *intake) applyPolicy(r *record, q *logs.Request) {
 	case logs.Metadata:
 		isUncached = true
 	case logs.NotFound:
-		isUncached = f.NotFound == 0
+		isUncached = in.policies[index].notFound == 0
 	}
 	if isUncached {
 		r.flags |= uncached
@@ -164,6 +164,15 @@ func (in *intake) applyPolicy(r *record, q *logs.Request) {
 	if q.Version != "" && q.Version != "null" {
 		r.flags |= versioned
 	}
+	if !isUncached && in.isStrong(r) {
+		r.flags |= strong
+	}
+}
+
+// isStrong reports whether a record is a read of an object without a TTL.
+func (in *intake) isStrong(r *record) bool {
+	isOfObject := r.kind == logs.Get || r.kind == logs.Head
+	return isOfObject && in.policies[r.policy].ttl(r) == 0
 }
 
 // locate sets the bytes that the nodes need for a Get.

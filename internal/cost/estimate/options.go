@@ -1,6 +1,7 @@
 package estimate
 
 import (
+	"net/http"
 	"time"
 
 	"rookery/internal/cost/savings"
@@ -30,9 +31,12 @@ type Bucket struct {
 	IsFollowed bool          // it has the profile followed
 }
 
-// SetLifetime makes all objects fresh for that long.
-func (b *Bucket) SetLifetime(fresh time.Duration) {
-	set := func(f *object.Freshness) { f.Override.Fresh, f.Max.Fresh = &fresh, nil }
+// SetTTL gives all names the key ttl with that value, in place of their other TTLs.
+func (b *Bucket) SetTTL(ttl time.Duration) {
+	set := func(f *object.Freshness) {
+		f.Basis, f.Default, f.IsSuspended = object.UpperBound, ttl, false
+		f.Override.Fresh, f.Max.Fresh = nil, nil
+	}
 	set(&b.Freshness)
 	for i := range b.Rules {
 		set(&b.Rules[i].Freshness)
@@ -78,26 +82,42 @@ type Options struct {
 // configuration counts.
 type policy struct {
 	fresh, notFound, lists int64
+	freshByID              int64 // fresh for a read with a version id
 	onHead                 object.OnHead
-	isSparse               bool
+	checksRanges, isSparse bool
 }
 
 func policyOf(f *object.Freshness, b *Bucket) policy {
 	life := f.Lifetime(&object.Info{})
 	p := policy{
-		fresh: life.Fresh.Milliseconds(), notFound: f.NotFound.Milliseconds(), lists: b.Lists.Milliseconds(),
-		onHead: f.OnHead, isSparse: b.IsSparse,
+		fresh: life.Fresh.Milliseconds(), freshByID: life.Fresh.Milliseconds(),
+		notFound: f.NegativeTTL(http.StatusNotFound).Milliseconds(), lists: b.Lists.Milliseconds(),
+		onHead: f.OnHead, checksRanges: f.ChecksRanges(), isSparse: b.IsSparse,
 	}
 	if life.Immutable {
 		p.onHead = object.ConfirmNever
 	}
+	if !f.IsStated() {
+		p.freshByID = object.NamedVersionTTL.Milliseconds()
+	}
 	return p
 }
 
-// confirmsHead reports whether a node asks S3 about a client's HEAD, although it may use its info of that age.
-func (p *policy) confirmsHead(age int64, isWhole bool) bool {
-	const justConfirmed, maxExpiring = 1000, 60_000
-	if age < justConfirmed || p.onHead == object.ConfirmNever {
+// ttl returns for how long a read may rely on the last revalidation.
+func (p *policy) ttl(r *record) int64 {
+	if r.is(versioned) {
+		return p.freshByID
+	}
+	return p.fresh
+}
+
+// justRevalidated is for how many milliseconds after a revalidation no HEAD or range causes another one.
+const justRevalidated = 1000
+
+// revalidatesHead reports whether a node asks S3 about a client's HEAD, although it may use its info of that age.
+func (p *policy) revalidatesHead(age int64, isWhole bool) bool {
+	const maxExpiring = 60_000
+	if age < justRevalidated || p.onHead == object.ConfirmNever {
 		return false
 	}
 	return p.onHead == object.ConfirmAlways || !isWhole || p.fresh-age <= min(p.fresh/10, maxExpiring)

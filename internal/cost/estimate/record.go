@@ -27,6 +27,7 @@ const (
 	uncached                    // the configuration does not let the nodes cache the answer
 	looseSize                   // the size may be that of a compressed form, so another size is no other version
 	versioned                   // the request names a version, which never changes
+	strong                      // the object has no TTL, so the read costs a request even if it is cached
 )
 
 func (r *record) is(f flags) bool { return r.flags&f != 0 }

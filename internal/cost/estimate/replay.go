@@ -69,6 +69,9 @@ func countDemand(c *savings.Counts, r *record) {
 			c[savings.S3Bytes] += uint64(r.sent)
 		}
 	}
+	if r.is(strong) { // a sample would be off by the reads of the hottest objects
+		c[savings.S3Heads]++
+	}
 }
 
 // read is a request with what all simulated clusters need to know about it.
@@ -82,7 +85,8 @@ type read struct {
 
 	infoWeight int64  // see sample.infoWeight
 	chunks     []pick // of the bytes [from, to)
-	probes     []pick // for a HEAD: some chunks of the object
+	probes     []pick // for a HEAD or with isCheckDue: some chunks of the object
+	isCheckDue bool   // see replay.isCheckDue
 	// aheadTo is where the owner stops to read ahead for a sequential reader; 0 for other readers.
 	aheadTo     int64
 	aheadChunks []pick
@@ -100,6 +104,7 @@ type replay struct {
 	formerSizes int64                  // see Gaps
 	objects     map[uint64]objectState // of those with chunks in the sample
 	sequences   [1 << 12]sequence
+	checks      [1 << 14]check
 }
 
 type objectState struct {
@@ -113,6 +118,26 @@ type objectState struct {
 type sequence struct {
 	next  uint64 // the hash of the key and the offset where its next range begins
 	reads int
+}
+
+// check is the last range of an object for which isCheckDue was true.
+type check struct {
+	key  uint64
+	time int64
+}
+
+// isCheckDue reports whether a read is a range that revalidates a partly cached object before its TTL ends. Logs do
+// not show If-Match, which would exempt it.
+func (p *replay) isCheckDue(r *record) bool {
+	if !r.is(partial) || r.is(versioned|strong) || !p.policies[r.policy].checksRanges {
+		return false
+	}
+	last := &p.checks[r.key>>32%uint64(len(p.checks))]
+	if last.key == r.key && r.time-last.time < justRevalidated {
+		return false
+	}
+	*last = check{r.key, r.time}
+	return true
 }
 
 // prepare returns nil if a request needs no simulation. The result is valid until the next call.
@@ -130,7 +155,7 @@ func (p *replay) prepare(r *record) *read {
 	}
 	q := &p.read
 	q.infoWeight, q.chunks = p.sample.infoWeight(r.key), p.sample.picks(q.chunks[:0], r.key, r.from, r.to)
-	q.aheadTo = p.readAhead(r)
+	q.aheadTo, q.isCheckDue = p.readAhead(r), p.isCheckDue(r)
 	q.aheadChunks = p.sample.picks(q.aheadChunks[:0], r.key, object.Chunks(r.to)*object.ChunkBytes, q.aheadTo)
 	if q.infoWeight == 0 && len(q.chunks) == 0 && len(q.aheadChunks) == 0 {
 		return nil
@@ -145,7 +170,7 @@ func (p *replay) prepare(r *record) *read {
 		q.aheadTo = q.end
 		q.aheadChunks = p.sample.picks(q.aheadChunks[:0], r.key, object.Chunks(r.to)*object.ChunkBytes, q.aheadTo)
 	}
-	if r.kind == logs.Head && q.size <= object.ExtentBytes {
+	if (r.kind == logs.Head || q.isCheckDue) && q.size <= object.ExtentBytes {
 		q.probes = spaced(p.sample.picks(q.probes[:0], r.key, 0, q.size))
 	}
 	return q
@@ -193,7 +218,7 @@ func (p *replay) identify(q *read) {
 // readAhead returns up to where a node would fetch for the reader of a range, or 0. The rule is that of node/flight.
 func (p *replay) readAhead(r *record) int64 {
 	const sequenceReads, maxAhead = 3, 8 << 20
-	if !r.is(partial) || r.is(guessed) || r.to == r.size || isSmall(r.size) {
+	if !r.is(partial) || r.is(guessed|strong) || r.to == r.size || isSmall(r.size) {
 		return 0
 	}
 	this, next, reads := mixed(r.key+uint64(r.from)), mixed(r.key+uint64(r.to)), 1

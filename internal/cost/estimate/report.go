@@ -22,7 +22,7 @@ type Report struct {
 	Ways           []Way          `json:"ways_in"`
 	Prices         savings.Prices `json:"prices"`
 	Assumptions    []string       `json:"assumptions"` // the prices as sentences
-	Lifetime       string         `json:"lifetime"`    // the assumed lifetimes of objects, as sentences
+	Lifetime       string         `json:"lifetime"`    // the assumed TTLs of objects, as sentences
 	Caveats        []string       `json:"notes"`       // what limits the estimate
 	Peak           Load           `json:"peak"`        // of the clients, in their busiest minute
 	Input          logs.Summary   `json:"input"`
@@ -45,7 +45,7 @@ type Scenario struct {
 	Total      Figures `json:"total"`      // from the first request to the last
 	PerMonth   Figures `json:"per_month"`  // the total, scaled to HoursPerMonth
 	Months     []Month `json:"months"`
-	// Revalidations is how many requests to S3 in Total only confirm a cached object.
+	// Revalidations is how many requests to S3 in Total only revalidate a cached object.
 	Revalidations uint64 `json:"revalidations"`
 }
 
@@ -144,7 +144,7 @@ func (s *simulation) complete(r *Report) {
 	}
 	slices.SortStableFunc(r.Prefixes[:len(s.listed)],
 		func(a, b Prefix) int { return cmp.Compare(b.S3Alone, a.S3Alone) })
-	r.Lifetime = lifetimeText(r.Prefixes, s.options)
+	r.Lifetime = ttlText(r.Prefixes, s.options)
 }
 
 func (s *simulation) scenario(from *result, r *Report, toMonth float64) Scenario {

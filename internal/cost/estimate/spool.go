@@ -68,7 +68,7 @@ func (s *spool) spill() (err error) {
 
 func spoolError(err error) error {
 	return fmt.Errorf("sort the requests in a temporary file: %w. "+
-		"Set TMPDIR to a folder with room for 40 bytes per line", err)
+		"Set TMPDIR to a directory with room for 40 bytes per line", err)
 }
 
 // finish must be called after the last add.

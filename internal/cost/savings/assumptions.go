@@ -9,7 +9,8 @@ import (
 // Assumptions returns the prices as sentences, and says what counts as free. Each report shows them, because a price
 // that is missing can give a saving the wrong sign.
 func (p *Prices) Assumptions() []string {
-	requests := fmt.Sprintf("S3 charges %s for 1,000 GETs and %s for 1,000 lists.", priceText(p.Get), priceText(p.List))
+	requests := fmt.Sprintf("S3 charges %s for 1,000 GETs and %s for 1,000 listings.",
+		priceText(p.Get), priceText(p.List))
 	if p.KMS > 0 {
 		requests += fmt.Sprintf(" KMS charges %s for 10,000 GETs.", priceText(p.KMS))
 	}

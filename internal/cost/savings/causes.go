@@ -13,11 +13,12 @@ type CauseInfo struct {
 	Name string
 	// Title says in a few words what the requests were.
 	Title string
-	// Item is the price of each request; "" if the request is free, or costs the same without a cache.
+	// Item is the price of each request; "" if the request is free, or costs the same without a cache. Caused.Lists
+	// are the exception.
 	Item Item
 }
 
-// Causes describes each cause. docs/reference/savings.md has a row for each.
+// Causes describes each cause. docs/guide/savings.md has a row for each.
 var Causes = [object.CauseCount]CauseInfo{
 	object.CauseUncached:      {"uncached", "not cached yet", ItemGet},
 	object.CauseEvicted:       {"evicted", "evicted (estimate)", ItemGet},
@@ -28,17 +29,17 @@ var Causes = [object.CauseCount]CauseInfo{
 	object.CauseNoStore:       {"no_store", "not storable by its own header", ItemGet},
 	object.CauseExcluded:      {"excluded", "not storable by the configuration", ItemGet},
 	object.CauseDisk:          {"disk", "not stored, because the disk was slow or full", ItemGet},
-	object.CauseConfirmed:     {"confirmed", "confirmed because no lifetime is chosen", ItemGet},
-	object.CauseNoCache:       {"no_cache", "confirmed because of its own header", ItemGet},
-	object.CauseNoLifetime:    {"no_lifetime", "confirmed because of a profile or a lifetime of 0", ItemGet},
-	object.CauseHead:          {"head", "confirmed for a client's HEAD", ItemGet},
-	object.CauseRequested:     {"requested", "confirmed at a client's request", ItemGet},
-	object.CauseNoLease:       {"no_lease", "confirmed, because the node had no lease", ItemGet},
+	object.CauseConfirmed:     {"confirmed", "revalidated, because no TTL is set", ItemGet},
+	object.CauseNoCache:       {"no_cache", "revalidated because of its own header", ItemGet},
+	object.CauseNoLifetime:    {"no_lifetime", "revalidated because of a profile or a lifetime of 0", ItemGet},
+	object.CauseHead:          {"head", "revalidated for a HEAD or a range", ItemGet},
+	object.CauseRequested:     {"requested", "revalidated at a client's request", ItemGet},
+	object.CauseNoLease:       {"no_lease", "revalidated, because the node had no lease", ItemGet},
 	object.CausePermission:    {"permission", "a client's permission (auth.s3)", ItemGet},
 	object.CauseMissing:       {"missing", "a missing object", ItemGet},
 	object.CauseRefused:       {"refused", "refused by S3", ItemGet},
 	object.CauseList:          {"list", "a list", ItemList},
-	object.CauseRepeatedList:  {"repeated_list", "a list that repeated an unchanged page", ItemList},
+	object.CauseRepeatedList:  {"repeated_list", "a listing that repeated an unchanged page", ItemList},
 	object.CauseDocument:      {"document", "attributes or tags", ItemList},
 	object.CausePrewarm:       {"prewarm", "prewarming", ItemGet},
 	object.CausePrefetch:      {"prefetch", "prefetched, and then read", ItemGet},
@@ -49,7 +50,7 @@ var Causes = [object.CauseCount]CauseInfo{
 	object.CauseRefusedClient: {"refused_client", "a client's own signature that S3 refused", ""},
 }
 
-// The lifetimes that advice suggests. The ledger counts how many requests they would have saved. In a bucket that
+// The TTLs that advice suggests. The ledger counts how many requests they would have saved. In a bucket that
 // accepts writes they are those of the exclusive profile.
 const (
 	AdvisedLifetime = 24 * time.Hour // of objects
@@ -103,10 +104,12 @@ func figureOf(c object.Cause, part Figure) Figure { return firstCause + causeFig
 // Caused are the requests to S3 that have one cause.
 type Caused struct {
 	Requests, Bytes uint64
+	// Lists are the Requests of object.CauseCheck that have the price of a list. AddCaused ignores them.
+	Lists uint64
 	// Avoidable is how many of the requests the advice for the cause would have saved. A request counts in part if it
 	// would still be needed now and then.
 	Avoidable float64
-	// ExclusiveOnly is the part of Avoidable that only the exclusive profile would have saved, and not the lifetimes
+	// ExclusiveOnly is the part of Avoidable that only the exclusive profile would have saved, and not the TTLs
 	// for a bucket with other writers. For lists, AdvisedArchiveLists would have saved it too.
 	ExclusiveOnly float64
 }
@@ -120,7 +123,22 @@ func (c *Counts) Caused(cause object.Cause) Caused {
 	if f, ok := exclusiveOnlyFigures[cause]; ok {
 		caused.ExclusiveOnly = float64(c[f]) / 1000
 	}
+	if cause == object.CauseCheck {
+		caused.Lists = min(caused.Requests, c.listsOfChecks())
+	}
 	return caused
+}
+
+// listsOfChecks returns the billed lists that no cause with a list's price explains. They need no figure of their own,
+// so the ledgers of all releases have them.
+func (c *Counts) listsOfChecks() uint64 {
+	explained := c[S3FailedLists]
+	for cause := range object.CauseCount {
+		if Causes[cause].Item == ItemList {
+			explained += c[figureOf(cause, causeRequests)]
+		}
+	}
+	return c[S3Lists] - min(explained, c[S3Lists])
 }
 
 // AddCaused adds to the figures of a cause.
@@ -135,7 +153,7 @@ func (c *Counts) AddCaused(cause object.Cause, more Caused) {
 
 // Cost returns what the requests of a cause and their bytes have cost.
 func (r *Rates) Cost(cause object.Cause, c Caused) float64 {
-	return float64(c.Requests)*r.Of(Causes[cause].Item) + float64(c.Bytes)*r.Fetch
+	return float64(c.Requests-c.Lists)*r.Of(Causes[cause].Item) + float64(c.Lists)*r.List + float64(c.Bytes)*r.Fetch
 }
 
 // Unexplained returns the requests without a cause, which releases up to 0.4.0 have counted, and their cost.

@@ -153,7 +153,7 @@ func (s Shares) divideBucket(total *Counts, all []demand) {
 	for _, f := range servedFigures {
 		s.divide(f, total[f], all, f)
 	}
-	own := ownWork(total, sumOf(all, S3Lists))
+	own := ownWork(total, all)
 	charged := map[Figure]Figure{S3Gets: chargedGets, S3Heads: chargedHeads, S3Bytes: chargedBytes}
 	for i := range all { // what was charged does not count again as a need
 		c := &all[i].counts
@@ -176,16 +176,19 @@ func (s Shares) divideBucket(total *Counts, all []demand) {
 }
 
 // ownWork returns the part of a bucket's requests to S3 that stays with the nodes. It includes the failed ones, which
-// are free. A client's list causes at most one that succeeds.
-func ownWork(total *Counts, clientLists uint64) (own Counts) {
+// are free. A cause does not tell GETs from HEADs, so the nodes get those that were not charged to clients, the GETs
+// first. A client's list causes at most one that succeeds.
+func ownWork(total *Counts, all []demand) (own Counts) {
 	checks, warmed := total.Caused(object.CauseCheck), total.Caused(object.CausePrewarm)
 	_, wasted := total.Guesses()
-	gets, bytes := total[S3FailedReads]+warmed.Requests+wasted.Requests, checks.Bytes+warmed.Bytes+wasted.Bytes
-	own[S3Gets] = min(gets, total[S3Gets])
-	own[S3Heads] = min(checks.Requests+gets-own[S3Gets], total[S3Heads])
-	own[S3Bytes] = min(bytes, total[S3Bytes])
-	succeeded := total[S3Lists] - min(total[S3FailedLists], total[S3Lists])
-	own[S3Lists] = total[S3Lists] - min(clientLists, succeeded)
+	uncharged := func(f, charged Figure) uint64 { return total[f] - min(sumOf(all, charged), total[f]) }
+	reads := total[S3FailedReads] + checks.Requests - checks.Lists + warmed.Requests + wasted.Requests
+	own[S3Gets] = min(reads, uncharged(S3Gets, chargedGets))
+	own[S3Heads] = min(reads-own[S3Gets], uncharged(S3Heads, chargedHeads))
+	bytes := checks.Bytes + warmed.Bytes + wasted.Bytes + total.Caused(object.CauseFailed).Bytes
+	own[S3Bytes] = min(bytes, uncharged(S3Bytes, chargedBytes))
+	ofClients := total[S3Lists] - min(total[S3FailedLists]+checks.Lists, total[S3Lists])
+	own[S3Lists] = total[S3Lists] - min(sumOf(all, S3Lists), ofClients)
 	return own
 }
 

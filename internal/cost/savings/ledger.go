@@ -45,12 +45,15 @@ type Ledger struct {
 	now  func() time.Time
 	log  *slog.Logger
 	live *live
+	// began is when New was called.
+	began time.Time
 
 	mu      sync.Mutex // guards the fields below, and is held while the disk is used
 	disk    Disk       // nil until Attach
 	counted time.Time  // until when NodeSeconds were counted
 	hour    int64      // the current hour, since 1970
 	current period     // its entries
+	loaded  Counts     // what earlier processes have counted in the hour of began
 }
 
 func hourOf(t time.Time) int64 { return t.Unix() / hourSeconds }
@@ -61,7 +64,9 @@ func New(o Options) *Ledger {
 		o.Now = time.Now
 	}
 	now := o.Now()
-	return &Ledger{now: o.Now, log: o.Log, live: newLive(o.Depth), counted: now, hour: hourOf(now), current: period{}}
+	return &Ledger{
+		now: o.Now, log: o.Log, live: newLive(o.Depth), began: now, counted: now, hour: hourOf(now), current: period{},
+	}
 }
 
 // Attach gives the ledger a disk with its earlier records. It is called again only when the disk
@@ -107,6 +112,7 @@ func (l *Ledger) load() error {
 	}
 	if err == nil {
 		l.current.addAll(thisHour)
+		l.loaded = thisHour.total()
 	}
 	return err
 }

@@ -25,6 +25,13 @@ func (p period) addAll(other period) {
 	}
 }
 
+func (p period) total() (sum Counts) {
+	for _, counts := range p {
+		sum.Add(&counts)
+	}
+	return sum
+}
+
 // trimmed bounds the memory of a period that is still being added up.
 func (p period) trimmed() period {
 	if len(p) > maxLive {

@@ -116,7 +116,7 @@ func (q Query) End(now time.Time) time.Time {
 }
 
 // Sums adds up what this node has counted, and the copies that it has of other ledgers. The hours that
-// contain From and To count as a whole, or the days where there are no hours any more.
+// contain From and To count as a whole, or the days where there are no hours any more. This node's own sum is the last.
 func (l *Ledger) Sums(q Query) ([]DiskSum, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -148,6 +148,27 @@ func (l *Ledger) Sums(q Query) ([]DiskSum, error) {
 	}
 	own.Sum = own.Sum.bounded(q.By)
 	return append(all, own), nil
+}
+
+// SinceStart adds up what this process has counted from the hour of from on. It leaves out the counts of earlier
+// processes, and the copies of other ledgers.
+func (l *Ledger) SinceStart(from time.Time) (*Counts, error) {
+	if from.Before(l.began) {
+		from = l.began
+	}
+	sums, err := l.Sums(Query{From: from, To: l.now().Add(time.Second), By: ByBucket})
+	if err != nil {
+		return nil, err
+	}
+	total := sums[len(sums)-1].Sum[0].total()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if hourOf(from) == hourOf(l.began) {
+		for f, n := range l.loaded {
+			total[f] -= min(n, total[f])
+		}
+	}
+	return &total, nil
 }
 
 // addCurrent adds the current hour or day, if it is in the span. The current day is added up from its

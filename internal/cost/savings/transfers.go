@@ -7,7 +7,7 @@ type Way struct {
 	Remedy string // whole sentences
 }
 
-// The ways. docs/reference/savings.md has a row for each.
+// The ways. docs/guide/savings.md has a row for each.
 var (
 	toReaders = Way{
 		"to_readers", "from the nodes to readers",
@@ -17,7 +17,7 @@ var (
 	throughBalancer = Way{
 		"balancer", "through the load balancer",
 		"The load balancer charges for each GB. Let clients reach the nodes without it: by the Service in " +
-			"Kubernetes, or by a DNS name with all their addresses. Or send readers of large objects straight to S3.",
+			"Kubernetes, or by a DNS name with all their addresses. Or send readers of large objects directly to S3.",
 	}
 	toOtherZones = Way{
 		"cross_zone_readers", "to readers in other zones",

@@ -17,6 +17,16 @@ type Options struct {
 	MinSize, MaxSize int64    // of the source, in bytes
 }
 
+// Variant returns the description of an encoding's variant.
+func (o Options) Variant(encoding string) string {
+	return recipe{encoding, sizes{o.MinSize, o.MaxSize}}.String()
+}
+
+// ReadsVariant reports whether the handler reads a variant of an object for a client that accepts an encoding.
+func (o Options) ReadsVariant(name string, info *object.Info) bool {
+	return o.Enabled && (SuggestsText(name) || isCompressible(info, sizes{o.MinSize, o.MaxSize}))
+}
+
 // New returns the handler for serve.Route.Variants, or nil for a bucket without compression.
 func New(o Options) serve.Middleware {
 	if !o.Enabled {
@@ -25,7 +35,7 @@ func New(o Options) serve.Middleware {
 	return func(next serve.Handler) serve.Handler {
 		h := &handler{next: next, encodings: o.Encodings, sizes: sizes{o.MinSize, o.MaxSize}}
 		for _, encoding := range o.Encodings {
-			h.descriptions = append(h.descriptions, recipe{encoding, h.sizes}.String())
+			h.descriptions = append(h.descriptions, o.Variant(encoding))
 		}
 		return h
 	}
@@ -45,7 +55,7 @@ func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
 	if !isNegotiable(x) {
 		return h.next.Serve(ctx, x)
 	}
-	if suggestsText(x.Op.Name) {
+	if SuggestsText(x.Op.Name) {
 		x.Vary("Accept-Encoding")
 		if description := h.choose(&x.Request); description != "" {
 			return h.serveVariant(ctx, x, description)
@@ -95,9 +105,9 @@ func (h *handler) serveVariant(ctx context.Context, x *serve.Exchange, descripti
 	return h.next.Serve(ctx, x)
 }
 
-// suggestsText reports whether a name has an extension that is common for text or a font on the web. It is
+// SuggestsText reports whether a name has an extension that is common for text or a font on the web. It is
 // only a guess at the cheaper way, and never decides whether an object is compressed.
-func suggestsText(name string) bool {
+func SuggestsText(name string) bool {
 	switch _, extension, _ := strings.CutLast(name, "."); extension {
 	case "html", "htm", "css", "js", "mjs", "json", "svg", "xml", "txt", "csv", "wasm", "webmanifest",
 		"ttf", "otf", "ttc", "eot":

@@ -14,4 +14,23 @@
 //     no bytes, and a worker never waits for S3. A source that may not be cached costs two GETs.
 //   - The info of an image describes the bytes that the same request would get without it. Its handler comes after all
 //     that permit and choose variants, and has no rule of its own.
+//
+// # Engines
+//
+// The node parses the query (spec) and checks the file's structure (probe). A worker runs the job with goengine or
+// vipsengine, which both pass the suite enginetest.Run. Raise spec.GoVersion or spec.VipsVersion with every change to
+// an engine's output.
+//
+// If a worker exceeds the estimate Job.Memory, the maker runs the job once more with Job.MostMemory or the whole
+// budget. If a job for fmt=auto does not fit, the maker plans again without WebP and AVIF. Nodes with different
+// derive.memory may therefore choose different formats.
+//
+// # Sources and metadata
+//
+// Harmless flaws of a source are ignored, as in browsers: a missing end marker, a wrong checksum on a profile or a
+// comment, and extra rows. The source itself is sent if nothing has to change and it has no metadata. With fmt=auto, a
+// PNG or GIF that only needs its metadata removed keeps its format if conversion would more than double its size.
+//
+// keep_copyright keeps up to 2,000 bytes of each field, as XMP and EXIF, or as a GIF comment. In the Go engine, a
+// worker's first AVIF takes several seconds longer.
 package image

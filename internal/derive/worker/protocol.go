@@ -13,7 +13,15 @@ import (
 
 // A frame is a length of four bytes, little-endian, and that many bytes. The worker begins with
 // a hello. Then, for each job, the node sends a request and the inputs, and the worker sends a
-// reply and the output. docs/dev/formats.md lists the fields.
+// reply and the output. Numbers within a frame, including the lengths of texts, are varints.
+//
+//   - A hello has the greeting, the engine's name, and its version.
+//   - A request has the kind, the parameters, the reservation, the memory that may stay after the job, the number of
+//     inputs, and their sizes.
+//   - The inputs are frames of bytes. An empty frame abandons the job without a reply, so the worker survives a failed
+//     read of the source.
+//   - A reply has 0, the type, the encoding and the size, and the output follows the frame. Or it has 1 (unchanged); or
+//     2, a status, the time before a retry in ms, a code and a message; or 3 (not supported).
 const (
 	greeting = "rookery worker 1"
 

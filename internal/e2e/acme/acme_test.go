@@ -21,7 +21,8 @@ const month = 30 * 24 * time.Hour
 
 func TestOneNode(t *testing.T) {
 	s := newSite(t, month)
-	s.options.Buckets = fmt.Sprintf("  - {name: b, s3: {bucket: b, endpoint: %q, anonymous: true, path_style: true}}\n", s.origin.URL)
+	s.options.Buckets = fmt.Sprintf(
+		"  - {name: b, s3: {bucket: b, endpoint: %q, anonymous: true, path_style: true}, auth: {enabled: false}}\n", s.origin.URL)
 	s.start(1, `min_version: "1.3", `+s.ca.keys("a.test", "b.test"))
 	n := s.nodes[0]
 	first := s.await("a.test", nil, n)
@@ -145,7 +146,8 @@ func TestCheck(t *testing.T) {
 		{strings.Replace(good, "/dir", "/none", 1), "--connect", "the CA cannot be used"},
 	} {
 		testkit.Must(t, os.WriteFile(file, fmt.Appendf(nil, "node: {data_dir: %q}\nserver: {tls: {%s}}\n"+
-			"buckets: [{name: b, s3: {bucket: b, endpoint: %q, anonymous: true}}]", data, c.keys, s.origin.URL), 0o600))
+			"cache: {ttl: 1h}\n"+
+			"buckets: [{name: b, s3: {bucket: b, endpoint: %q, anonymous: true}, auth: {enabled: false}}]", data, c.keys, s.origin.URL), 0o600))
 		before := s.ca.count("GET /dir")
 		out, _ := exec.Command(s.options.Program, strings.Fields("check --config "+file+" "+c.flag)...).CombinedOutput()
 		if !strings.Contains(string(out), c.want) || c.flag == "" && s.ca.count("GET /dir") != before {

@@ -21,7 +21,7 @@ func TestWithClientCertificates(t *testing.T) {
 	ann, err := tls.LoadX509KeyPair(filepath.Join(pki, "ann.crt"), filepath.Join(pki, "ann.key"))
 	testkit.Must(t, err)
 	s.options.Buckets = fmt.Sprintf(`
-  - {name: b, s3: {bucket: b, endpoint: %q, anonymous: true, path_style: true}}
+  - {name: b, s3: {bucket: b, endpoint: %q, anonymous: true, path_style: true}, auth: {enabled: false}}
   - {name: closed, s3: {bucket: b, endpoint: %[1]q, anonymous: true, path_style: true}, auth: {enabled: true, certificates: {}}}
 `, s.origin.URL)
 	s.start(2, fmt.Sprintf("client_ca: %q, %s", filepath.Join(pki, "client-ca.crt"), s.ca.keys("a.test")))

@@ -1,7 +1,8 @@
 // Package apps runs applications that keep their data in S3: restic, duplicity, pgBackRest, barman, Litestream,
 // Docker's registry, s3fs, rclone mount and LanceDB. Their requests go through nginx to three nodes in front of MinIO.
 // The nodes have the files of `rookery init --writes --exclusive`, in which only addresses and directories are changed.
-// The configuration of nginx and the applications' settings come from docs/reference/applications.md.
+// The configuration of nginx comes from docs/guide/proxies.md, and the applications' settings from
+// docs/guide/clients.md.
 //
 // The package has only tests. `make test-apps` runs them. Otherwise they are skipped.
 //

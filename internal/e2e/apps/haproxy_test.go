@@ -9,13 +9,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"rookery/internal/testkit"
-	"rookery/internal/testkit/manual"
 	"rookery/internal/testkit/nodes"
 )
 
@@ -98,14 +98,15 @@ func exchange(t *testing.T, stream *bufio.ReadWriter, request string) (status in
 }
 
 func TestEachHAProxyConfigurationHasTheLinesForUploads(t *testing.T) {
-	page, err := manual.Read("../../../docs/reference/applications.md")
-	testkit.Must(t, err)
-	for _, file := range []string{shippedHAProxy, "../../../docs/features/certificates.md"} {
-		text := string(testkit.ReadFile(t, file))
-		for line := range strings.Lines(codeBlock(t, page, "HAProxy in front of uploads", "haproxy")) {
-			if !strings.Contains(text, " "+line) {
-				t.Errorf("%s lacks the manual's line %q", file, line)
-			}
+	forUploads := regexp.MustCompile(`(?m)^ +((?:option forwardfor|acl |http-.*unread).*)$`)
+	lines := func(text string) (all []string) {
+		for _, found := range forUploads.FindAllStringSubmatch(text, -1) {
+			all = append(all, found[1])
 		}
+		return all
+	}
+	documented, shipped := lines(proxyFile(t, "HAProxy")), lines(string(testkit.ReadFile(t, shippedHAProxy)))
+	if len(documented) != 6 || !slices.Equal(documented, shipped) {
+		t.Errorf("the manual has the lines %q, want the six of %s: %q", documented, shippedHAProxy, shipped)
 	}
 }

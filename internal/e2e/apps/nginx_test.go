@@ -15,6 +15,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/manual"
 	"rookery/internal/testkit/meter"
 	"rookery/internal/testkit/nodes"
 )
@@ -31,13 +32,21 @@ http {
   include rookery.conf;
 }`
 
+// proxyFile returns the manual's configuration of nginx or HAProxy.
+func proxyFile(t *testing.T, proxy string) string {
+	t.Helper()
+	page, err := manual.Read("../../../docs/guide/proxies.md")
+	testkit.Must(t, err)
+	return codeBlock(t, page, proxy, strings.ToLower(proxy))
+}
+
 // startNginx runs the manual's blocks with other addresses and files. It adds a port without TLS.
 func startNginx(t *testing.T, w *world, upstreams []string) {
 	t.Helper()
-	blocks := replace(t, codeBlock(t, w.page, "nginx in front of uploads", "nginx"),
+	blocks := replace(t, proxyFile(t, "nginx"),
 		"10.0.0.1:8080", upstreams[0], "10.0.0.2:8080", upstreams[1], "10.0.0.3:8080", upstreams[2],
 		"listen 443 ssl;", "listen "+w.cluster.tls+" ssl; listen "+w.cluster.plain+";",
-		"/etc/nginx/tls/cache.crt", w.certificate.Cert, "/etc/nginx/tls/cache.key", w.certificate.Key)
+		"/tls/server.crt", w.certificate.Cert, "/tls/server.key", w.certificate.Key)
 	dir := t.TempDir()
 	main := filepath.Join(dir, "nginx.conf")
 	testkit.Must(t, os.WriteFile(main, []byte(nginxMain), 0o600),

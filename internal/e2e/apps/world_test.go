@@ -71,7 +71,7 @@ func newWorld(t *testing.T, buckets []string, start balancer) *world {
 	t.Helper()
 	w := &world{program: testkit.Env(t, "ROOKERY_APPS", "test-apps"), tools: testkit.Env(t, "ROOKERY_APPS_TOOLS", "test-apps")}
 	var err error
-	w.page, err = manual.Read("../../../docs/reference/applications.md")
+	w.page, err = manual.Read("../../../docs/guide/clients.md")
 	testkit.Must(t, err)
 	w.certificate = certtest.Write(t, t.TempDir(), 1, time.Now().Add(24*time.Hour))
 	w.https = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: w.certificate.Pool(t)}}}

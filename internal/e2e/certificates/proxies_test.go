@@ -18,14 +18,15 @@ import (
 const behindProxy = "trusted_proxies: [127.0.0.1], client_cert_header: true, "
 
 // proxied starts a node without TLS of its own. It returns a free address, and the manual's configuration of a proxy
-// at that address.
+// at that address, with the settings for the client CA turned on.
 func proxied(t *testing.T, proxy, listen string) (d *deployment, address, configuration string) {
 	t.Helper()
 	d = deploy(t, behindProxy+"tls: {"+ownCAs+"}")
 	address = ports.Address(t)
-	manual := testkit.ReadFile(t, "../../../docs/features/certificates.md")
+	manual := testkit.ReadFile(t, "../../../docs/guide/proxies.md")
 	example := regexp.MustCompile("(?s)```" + proxy + "\n(.*?)```").FindSubmatch(manual)[1]
-	return d, address, strings.NewReplacer(listen, address, "rook-0:8080", d.Address, "/tls/", "").Replace(string(example))
+	local := strings.NewReplacer(listen, address, "/tls/", "", "# ssl_", "ssl_", "# ca-file", "ca-file").Replace(string(example))
+	return d, address, regexp.MustCompile(`10\.0\.0\.\d:8080`).ReplaceAllString(local, d.Address)
 }
 
 // checkProxy reads through the proxy at an address, with and without a header that the client has made up.

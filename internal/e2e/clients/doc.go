@@ -18,8 +18,8 @@
 //     A client must understand each refusal, and not retry for more than 10 s.
 //
 // They sign in the header and in presigned URLs, or read an open bucket unsigned, in path style and at virtual hosts.
-// One of the nodes has TLS and HTTP/2. The open bucket and the main one for writes have a lifetime of an hour. The
-// others have none, so S3 confirms their reads.
+// One of the nodes has TLS and HTTP/2. The open bucket and the main one for writes have a TTL of an hour. The
+// others have none, so each of their reads is revalidated.
 //
 // Programs that write upload, copy, move and delete files through each node, with keys of the nodes and with
 // credentials of S3. restic makes, checks, prunes and restores backups. Images that are pushed to a docker-registry

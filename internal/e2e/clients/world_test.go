@@ -91,7 +91,7 @@ func newWorld(t *testing.T, more ...string) *world {
 	}
 	cert := certtest.Write(t, t.TempDir(), 1, time.Now().Add(99*24*time.Hour))
 	started := nodes.Run(t, nodes.Options{
-		Program: program, Nodes: 3, NoLifetime: true,
+		Program: program, Nodes: 3, NoTTL: true,
 		Server: func(node int) string {
 			text := ", domain: " + domain
 			if node == secured {

@@ -7,11 +7,13 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"rookery/admin"
 	"rookery/internal/lib/pattern"
+	"rookery/internal/object"
 	"rookery/internal/prewarm"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
@@ -24,15 +26,19 @@ const (
 )
 
 // cluster upgrades three nodes of the release one after another and rolls them back, under a load that verifies
-// every byte.
+// every byte. Their file needs the changelog's upgrade steps, and then serves both directions.
 func (l *lab) cluster(t *testing.T) {
 	s3 := s3test.Start(t)
 	key := make([]byte, 32)
 	rand.Read(key)
+	buckets := fmt.Sprintf(`  - {name: across, s3: {bucket: across, endpoint: %[1]q, anonymous: true}}
+  - name: load
+    s3: {bucket: load, endpoint: %[1]q, anonymous: true,
+      replicas: [{name: far, bucket: load, endpoint: %[1]q, anonymous: true}]}
+`, s3.URL)
 	var all []*node
 	for i := range members {
-		all = append(all,
-			newNode(t, i, clusterSections(i, base64.StdEncoding.EncodeToString(key)), bucketAt(s3, "load")+bucketAt(s3, "across")))
+		all = append(all, newNode(t, i, clusterSections(i, base64.StdEncoding.EncodeToString(key)), buckets))
 	}
 	for _, n := range all {
 		n.start(l.release)
@@ -42,6 +48,9 @@ func (l *lab) cluster(t *testing.T) {
 	}
 	load := startLoad(t, s3, all)
 	load.goesOn()
+	for _, n := range all {
+		l.followUpgradeSteps(n)
+	}
 	for _, b := range []build{l.today, l.release} {
 		for _, n := range all {
 			n.stop()
@@ -67,7 +76,7 @@ func clusterSections(index int, key string) string {
 	var join []string
 	for i := range members {
 		if i != index {
-			join = append(join, address(i)+":7946")
+			join = append(join, strconv.Quote(address(i)+":7946"))
 		}
 	}
 	return fmt.Sprintf(`server: {address: %[1]s, drain: 2s}
@@ -117,7 +126,7 @@ func oneForEachOwner(t *testing.T, all []*node, size int64) map[*node]pattern.Ob
 	owned := make(map[*node]pattern.Object)
 	for len(owned) < len(all) {
 		o := pattern.Object{Bucket: "across", Key: rand.Text(), Size: size}
-		owner := ownerOf(t, all, o)
+		owner := ownerOf(t, all, object.Key{Bucket: o.Bucket, Name: o.Key})
 		if owner == nil {
 			return nil
 		}
@@ -127,9 +136,9 @@ func oneForEachOwner(t *testing.T, all []*node, size int64) map[*node]pattern.Ob
 }
 
 // ownerOf asks all nodes who owns an object.
-func ownerOf(t *testing.T, all []*node, o pattern.Object) (owner *node) {
+func ownerOf(t *testing.T, all []*node, key object.Key) (owner *node) {
 	t.Helper()
-	query := url.Values{"key": {o.Bucket + ":" + o.Key}}
+	query := url.Values{"key": {key.Bucket + ":" + key.Name}, "versionId": {key.Version}}
 	first := ""
 	for i, n := range all {
 		var ring admin.Ring
@@ -139,7 +148,7 @@ func ownerOf(t *testing.T, all []*node, o pattern.Object) (owner *node) {
 		}
 		if status != http.StatusOK || ring.Owner == "" || ring.Owner != first {
 			t.Errorf("%s (%s) says %d, and that %q owns %s; %s (%s) says %q",
-				n.name, n.running.name, status, ring.Owner, o.Key, all[0].name, all[0].running.name, first)
+				n.name, n.running.name, status, ring.Owner, key.Name, all[0].name, all[0].running.name, first)
 			return nil
 		}
 		if n.name == ring.Owner {

@@ -28,7 +28,7 @@ func (l *lab) commands(t *testing.T) {
 
 var (
 	commandOfHelp = regexp.MustCompile(`^  ([a-z][a-z-]*(?: [a-z][a-z-]*)*)(?:  |$)`)
-	flagOfHelp    = regexp.MustCompile(`^ +(-[a-z], |    )?(--[a-z][a-z0-9-]*)(=?)`)
+	flagOfHelp    = regexp.MustCompile(`^  (-[a-z], |    )(--[a-z][a-z0-9-]*)(=?)`)
 )
 
 // commandLine returns every command and flag in a build's help, such as "purge --key=". A flag that takes a value
@@ -106,6 +106,10 @@ var exits = []exit{
 	{2, "tail NODE --slower-than soon"},
 	{0, "init --bucket acme --cache-profile lakehouse --dir DIR/lakehouse"},
 	{2, "init --bucket acme --cache-profile nothing --dir DIR/nothing"},
+	{0, "init --bucket acme --ttl 1h --dir DIR/ttl"},
+	{2, "init --bucket acme --ttl soon --dir DIR/soon"},
+	{0, "init --bucket * --dir DIR/all"},
+	{0, "init --bucket acme --cache-profile followed --account 123456789012 --dir DIR/followed"},
 	{0, "--help"},
 	{2, ""},
 	{2, "nothing"},
@@ -166,7 +170,7 @@ func (l *lab) exitCodes(t *testing.T) {
 			n.serves(1)
 			dir := t.TempDir()
 			for name, text := range map[string]string{"good.yaml": "buckets: [{name: b, s3: {bucket: b}, " +
-				"auth: {enabled: false}}]", "bad.yaml": "bucket: []"} {
+				"auth: {enabled: false}, cache: {profile: strict}}]", "bad.yaml": "bucket: []"} {
 				testkit.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 			}
 			given := strings.NewReplacer("DIR", dir, "ADDRESS", n.address, "NODE", "--admin "+n.operators("")+" --token "+token)

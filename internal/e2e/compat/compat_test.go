@@ -42,6 +42,7 @@ func (l *lab) worksTogether(t *testing.T) {
 	t.Run("configuration", l.configuration)
 	t.Run("surface", l.surface)
 	t.Run("cluster", l.cluster)
+	t.Run("unstated", l.unstated)
 	t.Run("upgrade", l.upgrade)
 	t.Run("ballots", l.ballots)
 	t.Run("hops", l.hops)

@@ -26,7 +26,7 @@ import (
 )
 
 // configuration checks that both builds accept each key in the release's manual, and that `rookery check` prints
-// the same effective configuration.
+// the same effective configuration. A file that today's build refuses first gets the lines of the upgrade steps.
 func (l *lab) configuration(t *testing.T) {
 	dir := t.TempDir()
 	keys, files := l.files(t, dir)
@@ -42,7 +42,6 @@ func (l *lab) configuration(t *testing.T) {
 	}
 	named := map[string]bool{}
 	for _, file := range files {
-		next <- file
 		var content any
 		testkit.Must(t, yaml.Unmarshal([]byte(read(t, file)), &content))
 		for path := range flatten(content) {
@@ -50,12 +49,18 @@ func (l *lab) configuration(t *testing.T) {
 				named[path] = true
 			}
 		}
+		next <- file
 	}
 	close(next)
 	all.Wait()
 	for _, key := range keys {
 		if !named[key] {
 			t.Errorf("%s is in no file that was compared", key)
+		}
+	}
+	for _, s := range statements {
+		if _, isUsed := differences.refusals.Load(s.refusal); !isUsed {
+			t.Errorf("no file is refused with %q", s.refusal)
 		}
 	}
 	for what, in := range differences.in {
@@ -66,6 +71,8 @@ func (l *lab) configuration(t *testing.T) {
 
 // differences records what differs between the builds, and in which files.
 type differences struct {
+	refusals sync.Map // its keys are the refusals of statements that some file has caused
+
 	mu sync.Mutex
 	in map[string][]string
 }
@@ -79,8 +86,8 @@ func (d *differences) add(file, format string, arguments ...any) {
 
 // compare checks one file with both builds.
 func (l *lab) compare(t *testing.T, file string, d *differences) {
-	code, released, warned := l.release.check(t, file)
 	got, now, warnings := l.checkUpgraded(t, file, d)
+	code, released, warned := l.release.check(t, file)
 	const noProgram = "executable file not found" // ffmpeg or rookery-vips, which check looks for after all keys
 	if strings.Contains(warned, noProgram) {
 		if got != code || !strings.Contains(warnings, noProgram) {
@@ -89,21 +96,16 @@ func (l *lab) compare(t *testing.T, file string, d *differences) {
 		return
 	}
 	if code != 0 {
-		d.add(file, "the release refuses the file, which says nothing of today's build: %s", warned)
+		d.add(file, "the release refuses the file, or a line of the upgrade steps: %s", warned)
 		return
 	}
 	if got != 0 {
 		d.add(file, "refused, exit code %d: %s", got, warnings)
 		return
 	}
-	var content any
-	if err := yaml.Unmarshal([]byte(read(t, file)), &content); err != nil {
-		d.add(file, "is no YAML: %v", err)
-	}
-	stated := flatten(content)
 	for path, value := range released {
 		got, there := now[path]
-		if !there && isUnsetDefault(path, value, stated) {
+		if !there && isUnsetWindow(t, file, path) || lacksZerosOfProfile(now, path, value) {
 			continue
 		}
 		if !there {
@@ -113,35 +115,50 @@ func (l *lab) compare(t *testing.T, file string, d *differences) {
 		}
 	}
 	for line := range strings.Lines(warnings) {
-		if strings.HasPrefix(line, "note: S3 confirms each read") { // no warning: the file needs no change
-			continue
+		if strings.HasPrefix(line, "note: each read is revalidated") && strings.Contains(warned, "note: S3 confirms") {
+			continue // the release has the same note in other words
 		}
 		const noEffect = ": has no effect: " // the advice after it changes with what the product can do
 		if key, _, isUnused := strings.Cut(line, noEffect); isUnused && strings.Contains(warned, key+noEffect) {
 			continue
 		}
-		const shared = "a client has the secret of a JWT issuer" // the release's tests use one secret for both
-		if !strings.Contains(warned, line) && !strings.Contains(line, shared) {
+		if !strings.Contains(warned, line) {
 			d.add(file, "a new warning: %s", line)
 		}
 	}
 }
 
-// checkUpgraded checks a file with today's build as the changelog says: it adds the lines that one run asks for, and
-// returns the results of a second run. Release 0.9.0 must accept these lines too, except for without_secret.
+// checkUpgraded checks a file with today's build. If that asks for lines, it adds them to the file, and returns the
+// results of a second run.
 func (l *lab) checkUpgraded(t *testing.T, file string, d *differences) (int, map[string]string, string) {
 	code, effective, output := l.today.check(t, file)
-	upgraded, added := addStatements(t, file, output)
-	if len(added) == 0 {
+	if code == 0 {
 		return code, effective, output
 	}
-	code, effective, output = l.today.check(t, upgraded)
-	if code == 0 && !slices.Contains(added, "cache.redis.without_secret") {
-		if refused, _, errs := l.release.check(t, upgraded); refused != 0 {
-			d.add(file, "the release refuses the file with %v: %s", added, errs)
-		}
+	for _, s := range addStatements(t, file, output) {
+		d.refusals.Store(s.refusal, true)
 	}
-	return code, effective, output
+	return l.today.check(t, file)
+}
+
+// lacksZerosOfProfile reports whether today's values of a path are the release's without a profile's own default of 0s.
+// Today's build does not print that, because the key would also override the profile's other settings.
+func lacksZerosOfProfile(now map[string]string, path, released string) bool {
+	others := slices.DeleteFunc(strings.Fields(released), func(value string) bool { return value == "0s" })
+	return now["buckets[].cache.profile"] != "" && strings.HasSuffix(path, ".freshness.default") &&
+		slices.Equal(others, strings.Fields(now[path]))
+}
+
+// isUnsetWindow reports whether a path is a stale_while_revalidate that the file does not set. The release prints its
+// default, but today's build does not, because beside ttl the key applies only if it is set.
+func isUnsetWindow(t *testing.T, file, path string) bool {
+	var content any
+	if !strings.HasSuffix(path, ".freshness.stale_while_revalidate") ||
+		yaml.Unmarshal([]byte(read(t, file)), &content) != nil {
+		return false
+	}
+	_, isSet := flatten(content)[path]
+	return !isSet
 }
 
 // position matches the line and the column in a message, which differ once the file has more keys.

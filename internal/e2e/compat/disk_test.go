@@ -22,7 +22,6 @@ const (
 
 // disks passes one disk from build to build. Each build must find everything that the earlier
 // ones wrote, without asking S3, and must serve nothing that was purged or replaced. Then it adds more.
-// After a rollback, the release may fetch small objects again, because it cannot read joint index entries.
 func (l *lab) disks(t *testing.T) {
 	l.passOn(t, newDisk(t), func() {})
 }
@@ -47,7 +46,7 @@ func (l *lab) passOn(t *testing.T, d *disk, check func()) {
 			n.t = t
 			n.start(b)
 			n.serves(1)
-			d.holds(round > 0 && b == l.release)
+			d.holds()
 			d.fill(round)
 			check()
 			n.stop()
@@ -157,7 +156,7 @@ func (d *disk) store(o pattern.Object) {
 }
 
 // holds checks that the disk has the expected contents, and nothing else.
-func (d *disk) holds(isRollback bool) {
+func (d *disk) holds() {
 	d.t.Helper()
 	d.s3.Forget()
 	for _, o := range d.heads { // today's build would confirm a HEAD, because the bytes are missing
@@ -167,20 +166,11 @@ func (d *disk) holds(isRollback bool) {
 			d.t.Errorf("%s: the info of %s gives a %s, %s", d.running.name, o.Key, response.Status, got)
 		}
 	}
-	var small []pattern.Object
 	for _, o := range d.kept {
-		if isRollback && 0 < o.Size && o.Size <= hotMost {
-			small = append(small, o)
-		} else {
-			d.read(o, "HIT")
-		}
+		d.read(o, "HIT")
 	}
 	for _, r := range d.s3.Requests() {
 		d.t.Errorf("%s asked S3 for what was on the disk: %v", d.running.name, r)
-	}
-	for _, o := range small {
-		d.read(o, "")
-		testkit.Until(d.t, o.Key+" is on the disk again", func() bool { return d.stored(o) })
 	}
 	if d.replaced.Key != "" {
 		d.read(d.replaced, "")
@@ -189,7 +179,8 @@ func (d *disk) holds(isRollback bool) {
 		d.read(o, "MISS")
 	}
 	if d.ranged.Key != "" {
-		if got := d.readRange(d.ranged); got != "HIT" {
+		// The range names its version, because today's build would otherwise revalidate the partly cached object.
+		if got := d.readRange(d.ranged, "If-Match", s3test.ETag(d.ranged)); got != "HIT" {
 			d.t.Errorf("%s: the range that the last build has read is a %s", d.running.name, got)
 		}
 		d.readWithChecksum(d.ranged)

@@ -10,13 +10,17 @@
 //   - commands: every command and flag in --help, and the exit codes of command lines that succeed, fail or are wrong.
 //     Both programs run against nodes of both builds.
 //   - configuration: rookery check of both builds for each key in the release's manual, on files that the release's own
-//     tests write. Today's build gets each file with the lines that its check asks for, as in an upgrade. All defaults
-//     must be equal.
+//     tests write. All defaults must be equal. If today's build refuses a file, its message must name a line, and both
+//     builds must accept the file with the line of the changelog's upgrade steps.
 //   - surface: statuses, headers, error codes, JSON fields, and metrics with their labels, from two nodes of each
 //     build. Nothing may be missing.
 //   - cluster: three nodes are upgraded one after the other and rolled back, while clients read and objects are
 //     overwritten and purged. No request fails, no byte is wrong, and no response is older than a purge allows. An
-//     overwrite may cut off a body whose node stops at that moment.
+//     overwrite may cut off a body whose node stops at that moment. One file, which follows the upgrade steps, serves
+//     both directions.
+//   - unstated: nodes of both builds share a file that states no freshness. Each read through today's nodes gets what
+//     the store has, whoever owns the key, and costs one request unless it finds an overwrite. An erased version ends
+//     within two seconds.
 //   - upgrade: three nodes with images and events are upgraded and rolled back. After each restart,
 //     every node serves the stored variant and resumes the first cursor.
 //   - ballots: nodes of both builds choose a founder, and keep their council when they swap builds.

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -11,8 +12,8 @@ import (
 // documentedMetrics checks that both manuals list the metrics that only appear during failures, with their labels.
 // Other tests compare the manual with the source.
 func (l *lab) documentedMetrics(t *testing.T) {
-	today := metricsOf(read(t, filepath.Join(root, "docs", "metrics.md")))
-	released := metricsOf(read(t, filepath.Join(l.source, "docs/metrics.md")))
+	today := metricsOf(metricsPage(t, root))
+	released := metricsOf(metricsPage(t, l.source))
 	if len(released) < 80 {
 		t.Errorf("only %d metrics are found in the release's manual", len(released))
 	}
@@ -27,6 +28,15 @@ func (l *lab) documentedMetrics(t *testing.T) {
 			}
 		}
 	}
+}
+
+// metricsPage returns the manual's page on metrics from a source tree. Up to 0.10.0, it was not in docs/reference.
+func metricsPage(t *testing.T, source string) string {
+	path := filepath.Join(source, "docs/reference/metrics.md")
+	if _, err := os.Stat(path); err != nil {
+		path = filepath.Join(source, "docs/metrics.md")
+	}
+	return read(t, path)
 }
 
 var (

@@ -152,6 +152,7 @@ func (n *node) purge(order string) {
 // bucketAt returns the configuration of a bucket that shows the S3 bucket of the same name. Its objects stay
 // fresh.
 func bucketAt(s3 *s3test.Server, name string) string {
-	return fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, anonymous: true}, cache: {freshness: {default: 24h}}}\n",
+	return fmt.Sprintf("  - {name: %s, s3: {bucket: %[1]s, endpoint: %q, anonymous: true}, auth: {enabled: false}, "+
+		"cache: {freshness: {default: 24h}}}\n",
 		name, s3.URL)
 }

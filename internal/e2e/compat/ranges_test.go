@@ -26,10 +26,10 @@ func withChecksum(o pattern.Object) s3test.Meta {
 	return s3test.Meta{Header: http.Header{checksumField: {checksumOf(o)}}}
 }
 
-// readRange reads a part of an object, checks each byte, and returns X-Cache.
-func (n *node) readRange(o pattern.Object) string {
+// readRange reads a part of an object, checks each byte, and returns X-Cache. fields are names and values.
+func (n *node) readRange(o pattern.Object, fields ...string) string {
 	n.t.Helper()
-	response := n.get(o, "Range", fmt.Sprintf("bytes=%d-%d", rangeFrom, rangeTo-1))
+	response := n.get(o, append(fields, "Range", fmt.Sprintf("bytes=%d-%d", rangeFrom, rangeTo-1))...)
 	defer response.Body.Close()
 	if _, err := o.CheckReader(response.Body, rangeFrom, rangeTo); err != nil {
 		n.t.Errorf("%s: %s: %v", n.running.name, response.Status, err)
@@ -47,9 +47,10 @@ func (n *node) readWithChecksum(o pattern.Object) {
 	}
 }
 
-func (n *node) get(o pattern.Object, field, value string) *http.Response {
+func (n *node) get(o pattern.Object, fields ...string) *http.Response {
 	n.t.Helper()
-	response, err := web.Open(n.t.Context(), operatorsClient.Do, http.MethodGet, n.public(pathOf(o)), web.Header(field, value))
+	url := n.public(pathOf(o))
+	response, err := web.Open(n.t.Context(), operatorsClient.Do, http.MethodGet, url, web.Header(fields...))
 	testkit.Must(n.t, err)
 	return response
 }

@@ -29,7 +29,7 @@ func (l *lab) refused(t *testing.T) {
 		}
 	}
 	for _, n := range all[1:] {
-		const way = "upgrade through 0.9.0, or stop all nodes at once"
+		const way = "upgrade one release at a time, or stop all nodes at once"
 		if log := read(t, n.process.LogFile()); !strings.Contains(log, way) {
 			t.Errorf("the log of %s lacks %q:\n%s", n.name, way, log)
 		}

@@ -28,6 +28,7 @@ var allReleases = []release{
 	{releases.V070},
 	{releases.V080},
 	{releases.V090},
+	{releases.V0100},
 }
 
 // isBefore reports whether the release is older than another one.

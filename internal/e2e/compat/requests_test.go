@@ -80,6 +80,7 @@ func surfaceBuckets(t *testing.T, s3 *s3test.Server) string {
 	}))
 	at := fmt.Sprintf("{bucket: open, endpoint: %q, anonymous: true}", s3.URL)
 	return fmt.Sprintf(`  - name: open
+    auth: {enabled: false}
     anonymous_lists: true
     anonymous_versions: true
     s3: {bucket: open, endpoint: %[2]q, anonymous: true, hedge: {enabled: true},
@@ -91,8 +92,9 @@ func surfaceBuckets(t *testing.T, s3 *s3test.Server) string {
     s3: %[1]s
     auth: {enabled: true, jwt: {enabled: true}, signed_urls: {keys: [{id: web, secret: %[3]s}]},
       sigv4: {keys: [{access_key: AKSHOP1, secret_key: client-%[3]s}]}}
-  - {name: policed, s3: %[1]s, authorization: {type: opa, opa_url: %[4]q, opa_policy_path: authz/allow, opa_timeout_ms: 10000}}
-  - {name: limited, s3: %[1]s, rate_limits: {total: {requests_per_second: 1, burst: 1}}}
+  - {name: policed, s3: %[1]s, auth: {enabled: false},
+     authorization: {type: opa, opa_url: %[4]q, opa_policy_path: authz/allow, opa_timeout_ms: 10000}}
+  - {name: limited, s3: %[1]s, auth: {enabled: false}, rate_limits: {total: {requests_per_second: 1, burst: 1}}}
 jwt: {enabled: true, algorithm: EdDSA, issuer: "https://issuer.example.com", audience: [], jwks_url: %[5]q}
 `, at, s3.URL, longSecret, policy.URL, keys.URL)
 }

@@ -33,8 +33,7 @@ func (l *lab) sharedSessions(t *testing.T) {
 	}
 }
 
-// sharedRoles checks that nodes of each build accept a session from the other's AssumeRole, unless the release cannot
-// apply its policy.
+// sharedRoles checks that nodes of each build accept a session from the other's AssumeRole, and apply its policy.
 func (l *lab) sharedRoles(t *testing.T) {
 	s3 := s3test.Start(t)
 	all := l.startWithSessions(t, s3)

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"os"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -12,47 +11,57 @@ import (
 	"github.com/goccy/go-yaml"
 )
 
-// statements are the changelog's lines that keep the behaviour of 0.9.0, by the refusals that ask for them.
-// The key may use the groups of the refusal's pattern.
-var statements = []struct {
+// statement is a line of the changelog's upgrade steps, and the refusal that asks for it.
+type statement struct {
+	// refusal matches a message of `rookery check`, including the line that the message proposes.
 	refusal *regexp.Regexp
-	key     string
-	value   any
-}{
-	{regexp.MustCompile(`(buckets\[\d+\]\.auth): say who may read`), "$1.enabled", false},
-	{regexp.MustCompile(`(buckets\[\d+\]\.auth\.jwt): is missing`), "$1.enabled", true},
-	{regexp.MustCompile(`(jwt\S*\.audience): is missing`), "$1", []any{}},
-	{regexp.MustCompile(`ip_filter: .* add server\.trusted_proxies`), "server.trusted_proxies", []any{}},
-	{regexp.MustCompile(`cache\.redis\S*: .*without_secret: true`), "cache.redis.without_secret", true},
+	// key may use the groups of refusal.
+	key   string
+	value any
 }
 
-// addStatements writes a copy of a file with the lines that the output of `rookery check` asks for. It returns the
-// copy's path and the added keys. If the output asks for no line, it returns the file itself.
-func addStatements(t *testing.T, file, output string) (upgraded string, keys []string) {
+// statements has a row for each new refusal of files that the previous release accepts. Some file of the part
+// "configuration" must cause it, so add one to testdata/more.yaml if the release's manual gives none.
+var statements = []statement{
+	{
+		regexp.MustCompile(`(buckets\[\d+\]): state the bucket's freshness: add .*profile: strict.*ttl: 1h`),
+		"$1.cache.freshness.default", "1h",
+	},
+	{
+		regexp.MustCompile(`(buckets\[\d+\]): a replica may lag.* add .*stale_if_error: 1h`),
+		"$1.cache.freshness.stale_if_error", "1h",
+	},
+	{
+		regexp.MustCompile(`(buckets\[\d+\]\.auth): say who may read the bucket: add "auth: \{enabled: false\}"`),
+		"$1.enabled", false,
+	},
+}
+
+// addStatements follows the upgrade steps: it adds the lines to a file that one run of `rookery check` has asked for
+// in output. It returns their rows, and leaves the file alone if there are none. Any goroutine may call it.
+func addStatements(t *testing.T, file, output string) (added []statement) {
 	var content map[string]any
 	if err := yaml.Unmarshal([]byte(read(t, file)), &content); err != nil {
 		t.Errorf("%s: %v", file, err)
-		return file, nil
+		return nil
 	}
 	for _, s := range statements {
 		for _, refusal := range s.refusal.FindAllString(output, -1) {
-			key := s.refusal.ReplaceAllString(refusal, s.key)
-			setKey(content, key, s.value)
-			keys = append(keys, key)
+			setKey(content, s.refusal.ReplaceAllString(refusal, s.key), s.value)
+			added = append(added, s)
 		}
 	}
-	if len(keys) == 0 {
-		return file, nil
+	if len(added) == 0 {
+		return nil
 	}
-	upgraded = file + ".upgraded"
 	text, err := json.Marshal(content)
 	if err == nil {
-		err = os.WriteFile(upgraded, text, 0o600)
+		err = os.WriteFile(file, text, 0o600)
 	}
 	if err != nil {
-		t.Errorf("%s: %v", upgraded, err)
+		t.Errorf("%s: %v", file, err)
 	}
-	return upgraded, keys
+	return added
 }
 
 // setKey sets a key such as buckets[0].auth.enabled, and creates the sections that are missing.
@@ -73,18 +82,16 @@ func setKey(section map[string]any, key string, value any) {
 	setKey(section[name].(map[string]any), rest, value)
 }
 
-// printedOnlyIfSet has the keys whose absence means something else than any value, with the defaults that releases up
-// to 0.9.0 print for them.
-var printedOnlyIfSet = map[string]string{"freshness.default": "1h", "freshness.stale_if_error": "24h", "upload_trailers": "true"}
-
-// isUnsetDefault reports whether the release's value is only its default for one of these keys, which the file does not set.
-func isUnsetDefault(path, value string, file map[string]string) bool {
-	for key, former := range printedOnlyIfSet {
-		if !strings.HasSuffix(path, "."+key) {
-			continue
-		}
-		_, isSet := file[path]
-		return !isSet && slices.Equal(slices.Compact(strings.Fields(value)), []string{former})
+// followUpgradeSteps changes the file of a node, which today's build must refuse, into one that both builds accept.
+func (l *lab) followUpgradeSteps(n *node) {
+	n.t.Helper()
+	code, _, output := l.today.check(n.t, n.file)
+	if code == 0 || len(addStatements(n.t, n.file, output)) == 0 {
+		n.t.Fatalf("%s: exit code %d, want a refusal that names a line: %s", n.name, code, output)
 	}
-	return false
+	for _, b := range l.both() {
+		if code, _, output := b.check(n.t, n.file); code != 0 {
+			n.t.Fatalf("%s, %s, refuses the file after the upgrade steps: %s", n.name, b.name, output)
+		}
+	}
 }

@@ -143,9 +143,7 @@ func (l *lab) observe(t *testing.T, b build) seen {
 	var nodes []*node
 	for i := range 2 {
 		nodes = append(nodes, newNode(t, i, pairSections(i), surfaceBuckets(t, s3)))
-		if b.name == l.release.name { // it is the release's default
-			nodes[i].configure("    anonymous_versions: true\n", "")
-		}
+		l.followUpgradeSteps(nodes[i])
 		nodes[i].start(b)
 	}
 	for _, n := range nodes {

@@ -53,7 +53,7 @@ func startNodes(t *testing.T) []*nodes.Process {
 		Cache: `redis: {url: "redis://127.0.0.1:1", without_secret: true}`, // its failures give the panels of Redis data
 		Buckets: fmt.Sprintf(`
   - {name: %[1]s, path_prefix: /%[1]s, anonymous_lists: true,
-    s3: {bucket: %[1]s, region: eu-1, endpoint: %[2]q, anonymous: true, path_style: true}}
+    s3: {bucket: %[1]s, region: eu-1, endpoint: %[2]q, anonymous: true, path_style: true}, auth: {enabled: false}}
 prices: {currency: EUR, get_per_1000: 4, list_per_1000: 50, egress_per_gb: 90,
   fetch_per_gb: 20, serve_per_gb: 10, gateway_per_gb: 5, node_per_hour: 1}
 `, bucket, s3.URL),

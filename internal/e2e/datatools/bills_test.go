@@ -153,7 +153,7 @@ func (j archiveJob) advisedSettings(t *testing.T) string {
 	if !found {
 		t.Fatalf("the table by workload has no row for %s", j.row)
 	}
-	return strings.ReplaceAll(strings.Split(row, " | ")[1], "`", "")
+	return strings.TrimSpace(strings.ReplaceAll(strings.Split(row, "|")[1], "`", ""))
 }
 
 func (w *world) testArchive(t *testing.T, job archiveJob) {

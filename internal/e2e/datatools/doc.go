@@ -18,7 +18,7 @@
 // must keep every element of the array, and the id of every resource.
 //
 // Lance, ClickHouse, Zarr, GDAL and samtools run a job on larger data: once straight, and twice through the nodes. The
-// results must be equal, and a proxy counts the requests and bytes at MinIO. docs/dev/figures.md quotes these bills.
+// results must be equal, and a proxy counts the requests and bytes at MinIO. docs/benchmarks.md quotes these bills.
 // The last three take their buckets' settings from freshness.md, and the last two their own from clients.md.
 //
 // With the profile followed, a second run of DuckDB, deltalake, PyArrow, Polars, Zarr, s3fs or s5cmd must cost only its

@@ -20,7 +20,7 @@ func TestFollowed(t *testing.T) {
 	w := newStore(t)
 	billed := meters.New(t, strings.TrimPrefix(w.s3, "http://"))
 	w.nodes = nodes.Run(t, nodes.Options{
-		Program: w.program, Nodes: 3, MemoryMiB: 256, NoLifetime: true,
+		Program: w.program, Nodes: 3, MemoryMiB: 256, NoTTL: true,
 		Buckets: w.addBucket(t, bucket, web.Serve(t, billed).URL, "profile: followed"),
 	})
 	testkit.Wait{Every: time.Second}.Until(t, "a followed bucket", func() bool {

@@ -88,7 +88,7 @@ func newWorld(t *testing.T) *world {
 		archives.WriteString(w.addBucket(t, job.bucket, w.meter.url, job.advisedSettings(t)))
 	}
 	w.nodes = nodes.Run(t, nodes.Options{
-		Program: w.program, Nodes: 3, MemoryMiB: 256, DiskMiB: 2048, NoLifetime: true,
+		Program: w.program, Nodes: 3, MemoryMiB: 256, DiskMiB: 2048, NoTTL: true,
 		Buckets: w.addBucket(t, defaultBucket, w.s3, "") + w.addBucket(t, lakehouseBucket, w.s3, "profile: lakehouse") +
 			w.addBucket(t, hourBucket, w.s3, "freshness: {default: 1h}") +
 			w.addBucket(t, archiveBucket, w.meter.url, "profile: lakehouse") +

@@ -35,7 +35,7 @@ func nodeName(index int) string { return fmt.Sprintf("rook-%d", index) }
 type options struct {
 	program  string
 	lease    string // cluster.lease
-	buckets  string // the nodes' buckets in YAML, with %[1]q for the endpoint of S3
+	buckets  string // the nodes' buckets in YAML, with %[1]q for the endpoint of S3, and %[2]q for its replica
 	volumes  bool   // each node has a file system of its own, which can be filled
 	twoDisks bool   // half of each node's cache is on a second file system
 	loopback bool   // no namespaces: partitions are impossible, and root is not needed
@@ -46,6 +46,7 @@ type cluster struct {
 	options
 	network   *network
 	s3        *s3test.Server
+	replica   *s3test.Server // never fails, and has only the first version of each object in purgedBucket
 	gossipKey string
 	dir       string // configurations, disks and logs
 	machines  []*machine
@@ -68,6 +69,9 @@ func newCluster(ctx context.Context, o options) (*cluster, error) {
 		return c, err
 	}
 	if c.s3, err = s3test.Listen(c.network.host() + ":0"); err != nil {
+		return c, err
+	}
+	if c.replica, err = s3test.Listen(c.network.host() + ":0"); err != nil {
 		return c, err
 	}
 	for i := range maxNodes {
@@ -99,8 +103,10 @@ func (c *cluster) close(keep bool) error {
 	for _, m := range c.machines {
 		m.kill()
 	}
-	if c.s3 != nil {
-		c.s3.Close()
+	for _, s := range []*s3test.Server{c.s3, c.replica} {
+		if s != nil {
+			s.Close()
+		}
 	}
 	var errs []error
 	if c.network != nil {

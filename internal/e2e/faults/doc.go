@@ -48,8 +48,9 @@
 // kill -9, SIGSTOP of any node and of the leader, restarts, one node killed while another is stopped, partitions, cuts,
 // bodies that S3 holds back at their first byte, and an unavailable S3. Package history checks every response.
 //
-// S3 clients read the same objects through an entry without a chosen lifetime, before and after overwrites and
-// deletions that go straight to S3. Their reads must be linearisable for each object.
+// Clients with a signature, with a JWT and without credentials read the same objects through an entry without a TTL,
+// before and after overwrites and deletions that go straight to S3. The entry has `stale_if_error: 0s`, and a replica
+// with only the first versions. These reads must be linearisable for each object.
 //
 // # TestSoak
 //
@@ -63,8 +64,8 @@
 //     pictures. These objects have at most 1 MiB, because an overwrite may cut off the body of a larger one.
 //   - 3 writes a second through the cluster. One response in ten takes S3 up to 2 s.
 //   - 2 overwrites or deletions a second at S3, each with a purge of any scope, and 2 cached lists.
-//   - 2 more overwrites or deletions a second without a purge. S3 clients read the object three times before and three
-//     times afterwards, through an entry without a chosen lifetime.
+//   - 2 more overwrites or deletions a second without a purge. Clients read the object three times before and three
+//     times afterwards, through an entry without a TTL. They send a signature, a JWT or neither.
 //   - Six streams, Server-Sent Events and WebSockets, that resume on the next node every 15 s.
 //
 // A fault lasts 20 s. There is one every 150 s in an hour, and one each minute in runs of up to 24 minutes. The kinds

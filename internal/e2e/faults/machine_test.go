@@ -15,6 +15,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/readers"
 	"rookery/internal/testkit/web"
 )
 
@@ -26,13 +27,15 @@ const (
 )
 
 // faultBuckets are the buckets of TestFaults and TestPurge.
-const faultBuckets = `
-  - {name: still, s3: {bucket: still, endpoint: %[1]q, anonymous: true}}
+var faultBuckets = `
+  - {name: still, s3: {bucket: still, endpoint: %[1]q, anonymous: true}, auth: {enabled: false}}
   - name: changing
     s3: {bucket: changing, endpoint: %[1]q, anonymous: true}
-    cache: {freshness: {default: 0s, stale_while_revalidate: 0s, stale_if_error: 0s}}
+    auth: {enabled: false}
+    cache: {ttl: 0s}
   - name: purged
     s3: {bucket: purged, endpoint: %[1]q, anonymous: true, circuit_breaker: {timeout_seconds: 1}}
+    auth: {enabled: false}
     cache: {freshness: {default: 24h, negative: 1h}}
   - name: written
     writes: true
@@ -40,7 +43,11 @@ const faultBuckets = `
     auth: ` + writerAuth + `
     cache: {on_write: true}
   - name: confirmed
-    s3: {bucket: purged, endpoint: %[1]q, anonymous: true, circuit_breaker: {timeout_seconds: 1}}
+    s3:
+      {bucket: purged, endpoint: %[1]q, anonymous: true, circuit_breaker: {timeout_seconds: 1},
+       replicas: [{name: lagging, bucket: purged, endpoint: %[2]q, anonymous: true}]}
+    auth: ` + readers.Auth(writerSigner) + `
+    cache: {ttl: 0s, freshness: {stale_if_error: 0s}}
 `
 
 // machine is one node: a namespace, a disk, and at most one running process.
@@ -77,12 +84,12 @@ node: {name: %s, data_dir: %q}
 server: {address: %[6]s, port: %[3]d, drain: 2s}
 admin: {address: %[6]s, port: %[4]d, token: %[5]s}
 cluster: {bind: "%[6]s:7946", peer_bind: "%[6]s:7947", join: [%[7]s], gossip_key: %[8]q, expect: %[9]d, lease: %[11]s%[13]s}
-cache: {memory: 128MiB, %[12]s}
+cache: {memory: 128MiB, freshness: {default: 1h}, %[12]s}
 log: {access: false}
 buckets:
 %[10]s`, m.name, filepath.Join(c.dir, m.name), publicPort, adminPort, token, m.address,
-		strings.Join(join, ", "), c.gossipKey, members, fmt.Sprintf(c.buckets, c.s3.URL), c.lease, c.diskKeys(m.name),
-		hopKeys[os.Getenv("ROOKERY_FAULTS_HOP")]), 0o600)
+		strings.Join(join, ", "), c.gossipKey, members, fmt.Sprintf(c.buckets, c.s3.URL, c.replica.URL), c.lease,
+		c.diskKeys(m.name), hopKeys[os.Getenv("ROOKERY_FAULTS_HOP")]), 0o600)
 }
 
 // hopKeys are the keys of the cluster section for each way of sending objects between nodes.

@@ -21,6 +21,7 @@ import (
 	"rookery/internal/purge"
 	"rookery/internal/testkit/history"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/readers"
 	"rookery/internal/testkit/reads"
 	"rookery/internal/testkit/web"
 )
@@ -52,6 +53,7 @@ func newPurging(c *cluster, seed uint64, shelves []*purgeShelf) *purging {
 	for _, s := range shelves {
 		p.shelves = append(p.shelves, s)
 		s.overwrite(c.s3, &p.record, r)
+		s.replicateFirst(c.replica)
 	}
 	c.s3.Accept(p.store)
 	for range c.machines[:members] {
@@ -154,7 +156,7 @@ func (p *purging) one(ctx context.Context, r *rand.Rand) {
 	}
 }
 
-// overwriteBetweenReads changes an object straight at S3, and tells no node. S3 clients read it before and afterwards.
+// overwriteBetweenReads changes an object straight at S3, and tells no node. Clients read it before and afterwards.
 func (p *purging) overwriteBetweenReads(ctx context.Context, r *rand.Rand, s *purgeShelf) {
 	for i := range 4 {
 		if i == 2 {
@@ -270,7 +272,7 @@ func (p *purging) getConfirmed(ctx context.Context, r *rand.Rand, m *machine, s 
 	return p.readConfirmed(ctx, r, m, s)
 }
 
-// readConfirmed records a read by an S3 client of confirmedBucket. Its responses do not count as hits.
+// readConfirmed records a read of confirmedBucket by any kind of client. Its responses do not count as hits.
 func (p *purging) readConfirmed(ctx context.Context, r *rand.Rand, m *machine, s *purgeShelf) error {
 	return p.read(m, s, func(g *history.Get) (bool, error) {
 		g.IsConfirmed = true
@@ -325,7 +327,8 @@ func (p *purging) request(ctx context.Context, r *rand.Rand, m *machine, s *purg
 	path := s.path()
 	if g.IsConfirmed {
 		path = reads.PathOf(pattern.Object{Bucket: confirmedBucket, Key: s.key.Name})
-		options = append(options, writerSigner.Sign)
+		client := readers.Nth(r.Int())
+		options = append(options, func(request *http.Request) { client.Authorize(request, writerSigner) })
 	}
 	request, err := web.NewRequest(ctx, method, m.publicURL+path, options...)
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 
 const (
 	purgedBucket = "purged" // fresh for a day
-	// confirmedBucket shows the same objects to S3 clients, without a chosen lifetime.
+	// confirmedBucket shows the same objects without a TTL.
 	confirmedBucket = "confirmed"
 
 	versionHeader = "X-Amz-Meta-Version"
@@ -61,7 +61,7 @@ func (s *purgeShelf) overwrite(s3 *s3test.Server, record *history.Recorder, r *r
 	} else {
 		o.Tags = someTags(r)
 		v = s.another(strconv.Itoa(number), r)
-		s.put(s3, v, o.Tags)
+		s.put(s3, v, number, o.Tags)
 	}
 	s.versions = append(s.versions, v)
 	o.Completed = record.Now()
@@ -87,9 +87,15 @@ func (s *purgeShelf) another(version string, r *rand.Rand) pattern.Object {
 	return o
 }
 
-// put makes v the next version in S3. The caller holds mu.
-func (s *purgeShelf) put(s3 *s3test.Server, v pattern.Object, tags []string) {
-	number := len(s.versions) + 1
+// replicateFirst gives a replica the first version.
+func (s *purgeShelf) replicateFirst(replica *s3test.Server) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.put(replica, s.versions[0], 1, nil)
+}
+
+// put makes v the current version in S3. The caller holds mu.
+func (s *purgeShelf) put(s3 *s3test.Server, v pattern.Object, number int, tags []string) {
 	meta := s3test.Meta{LastModified: s3test.LastModified.Add(time.Duration(number) * time.Second), Header: http.Header{
 		versionHeader: {strconv.Itoa(number)}, tagsHeader: {strings.Join(tags, ",")},
 	}}

@@ -98,7 +98,7 @@ func (p *purging) commit(q *s3test.Request, w *sent, body []byte) {
 		panic(fmt.Sprintf("S3 got %d bytes for %s in place of %+v: %v", len(body), q.Key, w.object, err))
 	}
 	o := history.Overwrite{Key: s.key, Version: len(s.versions) + 1, Tags: w.tags, Invoked: p.record.Now()}
-	s.put(p.s3, w.object, w.tags)
+	s.put(p.s3, w.object, len(s.versions)+1, w.tags)
 	s.versions = append(s.versions, w.object)
 	o.Completed = p.record.Now()
 	p.record.Overwrite(o)

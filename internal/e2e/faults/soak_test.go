@@ -18,16 +18,19 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/history"
+	"rookery/internal/testkit/readers"
 	"rookery/internal/testkit/soak"
 )
 
 // soakBuckets leave the breakers and timeouts at their defaults. "written" and "confirmed" show the objects of "purged".
-const soakBuckets = `
+var soakBuckets = `
   - name: still
     s3: {bucket: still, endpoint: %[1]q, anonymous: true}
+    auth: {enabled: false}
     cache: {reserves: [{match: "*1*", size: 200MiB, idle: 1m}]}
   - name: purged
     s3: {bucket: purged, endpoint: %[1]q, anonymous: true}
+    auth: {enabled: false}
     cache: {freshness: {default: 24h, negative: 1h}, lists: 1m, reserves: [{match: "*", size: 32MiB}]}
     anonymous_lists: true
     events: true
@@ -40,6 +43,8 @@ const soakBuckets = `
     cache: {on_write: true}
   - name: confirmed
     s3: {bucket: purged, endpoint: %[1]q, anonymous: true}
+    auth: ` + readers.Auth(writerSigner) + `
+    cache: {ttl: 0s}
 `
 
 // TestSoak keeps three nodes under a mixed load and injects faults. It reads these environment variables:

@@ -163,7 +163,7 @@ func (s *soaking) overwriteAndPurge(ctx context.Context, r *rand.Rand) {
 	s.readShelf(ctx, r, s.anyReady(r), shelf)
 }
 
-// readAroundOverwrite changes an object straight at S3, and tells no node. S3 clients read it before and afterwards.
+// readAroundOverwrite changes an object straight at S3, and tells no node. Clients read it before and afterwards.
 func (s *soaking) readAroundOverwrite(ctx context.Context, r *rand.Rand) {
 	const readsOnEachSide = 3
 	shelf := oneOf(r, s.plain)

@@ -175,7 +175,7 @@ func TestOnlyUnexplainedChangesEndTheLifetimes(t *testing.T) {
 		"a deletion": {func(w *world) {
 			w.store.Delete(bucket, "o")
 			revalidate(w).StatusIs(http.StatusNotFound)
-		}, true},
+		}, false},
 		"a copy from before the subscription": {func(w *world) {
 			w.store.CutConnections()
 			w.store.putUnseen("o", "new")

@@ -4,9 +4,11 @@ package followed
 
 import (
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -30,6 +32,7 @@ type realWorld struct {
 	meter    *meter.Meter
 	front    *httptest.Server // serves the meter
 	isSilent atomic.Bool      // the front drops what MinIO sends in its streams
+	lossRate atomic.Uint32    // the front drops this percentage of the events
 	nodes    []*nodes.Process
 	via      web.Via
 }
@@ -50,7 +53,7 @@ func startRealWorld(t *testing.T) *realWorld {
 	streams := meter.New(t, w.minio.Address) // pings and events are not on the bill
 	w.front = web.Serve(t, http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Has("events") {
-			streams.ServeHTTP(lossyWriter{out, &w.isSilent}, r)
+			streams.ServeHTTP(lossyWriter{out, w}, r)
 		} else {
 			w.meter.ServeHTTP(out, r)
 		}
@@ -61,7 +64,7 @@ func startRealWorld(t *testing.T) *realWorld {
 			name, clientAuth, w.front.URL, accessKey, secretKey, s3)
 	}
 	w.nodes = nodes.Run(t, nodes.Options{
-		Program: program, Nodes: 3, NoLifetime: true,
+		Program: program, Nodes: 3, NoTTL: true,
 		Buckets: entry(bucket, "bucket: "+bucket) + entry("*", "") +
 			entry(viewBucket, fmt.Sprintf("bucket: %s, prefix: %q", parentBucket, viewPrefix)),
 	})
@@ -82,15 +85,27 @@ func dirInMemory(t *testing.T) string {
 	return dir
 }
 
-// lossyWriter drops its bytes while isSilent is set.
+// lossyWriter drops all its bytes while the world is silent. Otherwise a hash of the key decides which events it drops,
+// so that each run loses the same ones.
 type lossyWriter struct {
 	http.ResponseWriter
-	isSilent *atomic.Bool
+	world *realWorld
 }
 
+var eventLine = regexp.MustCompile(`(?m)^\{"Records":\[.*?"key":("[^"]*").*\n`)
+
 func (l lossyWriter) Write(p []byte) (int, error) {
-	if l.isSilent.Load() {
+	if l.world.isSilent.Load() {
 		return len(p), nil
+	}
+	if rate := l.world.lossRate.Load(); rate > 0 {
+		_, err := l.ResponseWriter.Write(eventLine.ReplaceAllFunc(p, func(line []byte) []byte {
+			if crc32.ChecksumIEEE(eventLine.FindSubmatch(line)[1])%100 < rate {
+				return nil
+			}
+			return line
+		}))
+		return len(p), err
 	}
 	return l.ResponseWriter.Write(p)
 }
@@ -130,6 +145,9 @@ func (w *realWorld) pass(t *testing.T, names []string, want string) (bill meter.
 	}
 	return w.meter.Take(bucket), w.meter.Sent(bucket) - before
 }
+
+// sampled returns the most requests that the nodes' samples add to a pass over some names.
+func (w *realWorld) sampled(names []string) int { return len(w.nodes) * (1 + len(names)/50) }
 
 // cache writes objects with the text "old", and has the nodes cache them.
 func (w *realWorld) cache(t *testing.T, folder string, count int) (names []string) {

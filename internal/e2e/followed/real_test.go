@@ -27,16 +27,18 @@ func TestRealMinIO(t *testing.T) {
 	t.Run("no fault", w.testNoFault)
 	t.Run("names", w.testNames)
 	t.Run("own writes", w.testOwnWrites)
+	t.Run("no loss", w.testNoLoss)
 	for _, f := range w.faults() {
 		t.Run(f.name, func(t *testing.T) { w.testFault(t, f) })
 	}
+	t.Run("lost events", w.testLostEvents) // its fallback lasts for ten minutes
 }
 
 func (w *realWorld) testNoFault(t *testing.T) {
 	const bound = 250 * time.Millisecond
 	names := w.cache(t, "calm", 200)
-	if bill, _ := w.pass(t, names, "old"); len(bill) > 0 {
-		t.Errorf("a repeated pass costs %v, want none:\n%s", bill, bill.Lines())
+	if bill, _ := w.pass(t, names, "old"); len(bill) > w.sampled(names) {
+		t.Errorf("a repeated pass costs %v, want only the sample:\n%s", bill, bill.Lines())
 	}
 	var delays []time.Duration
 	for _, name := range names {
@@ -236,8 +238,9 @@ func (w *realWorld) checkConfirmations(t *testing.T, f fault, names []string) {
 	again, _ := w.pass(t, names, "old")
 	t.Logf("%d unchanged objects cost %d requests and %d bytes, and then %d requests",
 		len(names), len(bill), sent, len(again))
-	isConfirmedOnce := len(bill) == len(names) || f.mayBeNoGap && len(bill) == 0
-	if !isConfirmedOnce || sent > 0 || len(again) > 0 {
-		t.Errorf("want one request for each, no bytes, and then no request:\n%s\n%s", bill.Lines(), again.Lines())
+	sample, more := w.sampled(names), len(bill)-len(names)
+	isConfirmedOnce := 0 <= more && more <= sample || f.mayBeNoGap && len(bill) <= sample
+	if !isConfirmedOnce || sent > 0 || len(again) > sample {
+		t.Errorf("want one request for each, no bytes, and then only the sample:\n%s\n%s", bill.Lines(), again.Lines())
 	}
 }

@@ -3,6 +3,7 @@ package followed
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,12 +16,14 @@ func TestAQueueCountsOnlyIfTheBucketSendsToIt(t *testing.T) {
 		notifications string
 		isFollowed    bool
 	}{
-		"none":          {"", false},
-		"another queue": {toQueue("other", allEvents), false},
-		"no deletions":  {toQueue("events", "ObjectCreated:*"), false},
-		"a relay":       {"<EventBridgeConfiguration/>", true},
-		"not readable":  {denied, true},
-		"an outage":     {failing, true},
+		"none":             {"", false},
+		"another queue":    {toQueue("other", allEvents), false},
+		"no deletions":     {toQueue("events", "ObjectCreated:*"), false},
+		"a relay":          {"<EventBridgeConfiguration/>", true},
+		"not readable":     {denied, true},
+		"an outage":        {failing, true},
+		"unsupported":      {unsupported, false},
+		"an expired token": {expired, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withSource(t, queue, "", func(w *world) {
@@ -37,7 +40,11 @@ func TestAQueueCountsOnlyIfTheBucketSendsToIt(t *testing.T) {
 				w.requireFollowed(false)
 
 				w.store.setNotifications(toQueue("events", allEvents))
-				time.Sleep(time.Minute)
+				if c.notifications != unsupported { // AWS takes five minutes to apply the mend
+					time.Sleep(4 * time.Minute)
+					w.requireFollowed(false)
+				}
+				time.Sleep(2 * time.Minute)
 				w.requireFollowed(true)
 				w.expect("changed", "new")
 			})
@@ -45,11 +52,33 @@ func TestAQueueCountsOnlyIfTheBucketSendsToIt(t *testing.T) {
 	}
 }
 
-func TestNotificationsThatTheNodeMayNotReadCountAsRight(t *testing.T) {
-	inWorld(t, queue, func(w *world) {
-		w.store.setNotifications(denied)
-		w.start(settings{cache: "profile: followed"})
+func TestTheStatusSaysIfOnlyTheSampleIsEvidence(t *testing.T) {
+	for notifications, want := range map[string]bool{denied: true, "<EventBridgeConfiguration/>": true, toQueue("events", allEvents): false} {
+		inWorld(t, queue, func(w *world) {
+			w.store.setNotifications(notifications)
+			w.start(settings{cache: "profile: followed"})
+			w.requireFollowed(true)
+			for _, ip := range nodeIPs {
+				health := w.client.Get("http://" + ip + ":9090/health").Text()
+				if got := strings.Contains(health, `"sample_only"`); got != want {
+					t.Errorf("with %s, got %s, want sample_only: %t", notifications, health, want)
+				}
+			}
+		})
+	}
+}
+
+// Notifications that are right at the start may have been made just before it.
+func TestChangesBeforeTheNotificationsHaveSettledAreRevalidated(t *testing.T) {
+	withSource(t, queue, "", func(w *world) {
+		w.cache("changed")
+		w.store.putUnseen("changed", "new")
+		time.Sleep(5*time.Minute + recovery)
 		w.requireFollowed(true)
+		w.cache("later")
+		w.expect("changed", "new")
+		time.Sleep(20 * time.Minute)
+		w.expectCost("an object from after the gap", 0, func() { w.expect("later", "old") })
 	})
 }
 
@@ -78,7 +107,7 @@ func TestTheTargetOfAReplicationActsAsStrict(t *testing.T) {
 	}
 }
 
-// Without a profile, S3 confirms each read of an S3 client, but the node that owns the object has a lifetime for others.
+// One node has a profile already, while the nodes that own most objects still have neither a profile nor a TTL.
 func TestReadsStayCurrentWhileAProfileIsRolledOut(t *testing.T) {
 	for _, profile := range []string{"followed", "strict", "lakehouse"} {
 		t.Run(profile, func(t *testing.T) {

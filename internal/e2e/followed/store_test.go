@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"rookery/internal/testkit/s3test"
@@ -18,6 +19,8 @@ import (
 type store struct {
 	*s3test.Server
 	queue *sqstest.Server // nil for streams
+	// hidesFromHeads makes each HEAD get 404, as behind some proxies.
+	hidesFromHeads atomic.Bool
 
 	mu       sync.Mutex
 	streams  map[chan string]bool
@@ -48,6 +51,8 @@ func startStore(ln net.Listener, queue *sqstest.Server) *store {
 				s.listen(w, r)
 			case r.URL.Query().Has("notification"):
 				s.describeNotifications(w)
+			case r.Method == http.MethodHead && s.hidesFromHeads.Load():
+				w.WriteHeader(http.StatusNotFound)
 			case r.Method == http.MethodPut:
 				s.upload(w, r)
 			default:
@@ -60,8 +65,8 @@ func startStore(ln net.Listener, queue *sqstest.Server) *store {
 
 const (
 	allEvents = "ObjectCreated:* ObjectRemoved:* LifecycleExpiration:*"
-	// In place of notifications, these make the store respond with 403 and 503.
-	denied, failing = "denied", "failing"
+	// In place of notifications, these make the store respond with 403, 503, 501 and 400.
+	denied, failing, unsupported, expired = "denied", "failing", "unsupported", "expired"
 )
 
 // toQueue returns the notifications that send some kinds of events to a queue.
@@ -82,7 +87,7 @@ func (s *store) setNotifications(elements string) {
 func (s *store) describeNotifications(w http.ResponseWriter) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if status := map[string]int{denied: 403, failing: 503}[s.notifications]; status != 0 {
+	if status := map[string]int{denied: 403, failing: 503, unsupported: 501, expired: 400}[s.notifications]; status != 0 {
 		w.WriteHeader(status)
 		return
 	}
@@ -139,7 +144,7 @@ func (s *store) upload(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("ETag", s.putUnseen(name, string(body)))
 	w.Header().Set("X-Amz-Request-Id", request)
 	s.mu.Lock()
-	time.AfterFunc(s.lateness, func() { s.send(name, request) })
+	time.AfterFunc(s.lateness, func() { s.sendOf(r.UserAgent(), name, request) })
 	s.mu.Unlock()
 	<-time.After(time.Millisecond)
 }
@@ -169,18 +174,20 @@ func (s *store) put(name, text string) {
 }
 
 // send sends the event of a new object.
-func (s *store) send(name, request string) {
+func (s *store) send(name, request string) { s.sendOf("a direct writer", name, request) }
+
+func (s *store) sendOf(agent, name, request string) {
 	const form = `{"Records":[{"eventName":"ObjectCreated:Put","responseElements":{"x-amz-request-id":%[1]q},` +
-		`"s3":{"bucket":{"name":%[2]q},"object":{"key":%[3]q,"sequencer":%[1]q}}}]}`
+		`"s3":{"bucket":{"name":%[2]q},"object":{"key":%[3]q,"sequencer":%[1]q}},"source":{"userAgent":%[4]q}}]}`
 	if s.queue != nil {
-		s.queue.Send(fmt.Sprintf(form, request, bucket, url.QueryEscape(name)))
+		s.queue.Send(fmt.Sprintf(form, request, bucket, url.QueryEscape(name), agent))
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for lines := range s.streams {
 		select {
-		case lines <- fmt.Sprintf(form, request, bucket, name):
+		case lines <- fmt.Sprintf(form, request, bucket, name, agent):
 		default: // the stream has ended
 		}
 	}

@@ -34,6 +34,7 @@ func TestAnUnreadableMessageIsAGap(t *testing.T) {
 
 func TestUnreadableMessagesEndTheLifetimesUntilTenMinutesAfterTheLast(t *testing.T) {
 	withSource(t, queue, "rules: [{match: fixed, freshness: {immutable: true}}]", func(w *world) {
+		time.Sleep(5*time.Minute + recovery) // the notifications settle
 		w.store.queue.Send("the first")
 		time.Sleep(maxAge)
 		w.cache("o", "fixed", "unread")

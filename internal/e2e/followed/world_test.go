@@ -1,6 +1,7 @@
 package followed
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -60,6 +61,8 @@ type world struct {
 	nodes    []*run.Node
 	client   web.Client
 	settings atomic.Pointer[settings]
+	dir      string        // has the nodes' data directories
+	hosts    []inproc.Host // they keep their disks if the nodes start again
 }
 
 var nodeIPs = []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
@@ -112,14 +115,18 @@ func inWorld(t *testing.T, from source, story func(w *world)) {
 // start starts the nodes, and gives them time to subscribe.
 func (w *world) start(s settings) {
 	w.settings.Store(&s)
-	dir, log := w.t.TempDir(), new(testkit.Log)
+	w.dir = cmp.Or(w.dir, w.t.TempDir())
+	dir, log := w.dir, new(testkit.Log)
 	w.t.Cleanup(func() {
 		if w.t.Failed() {
 			w.t.Log(log.String())
 		}
 	})
-	for _, ip := range nodeIPs {
-		o := w.network.Boot(ip).Options()
+	for i, ip := range nodeIPs {
+		if i == len(w.hosts) {
+			w.hosts = append(w.hosts, w.network.Boot(ip))
+		}
+		o := w.hosts[i].Options()
 		o.Log = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
 		o.Load = func() (*config.Config, []config.Warning, error) {
 			return config.Parse("test", []byte(w.file(ip, filepath.Join(dir, ip))), inproc.NoEnv)

@@ -61,3 +61,14 @@ func TestADirectWriteBesideAnOwnWriteIsPurged(t *testing.T) {
 		w.expect("o", "own")
 	})
 }
+
+func TestADirectWritersEventWaitsForNothing(t *testing.T) {
+	withSource(t, stream, "", func(w *world) {
+		w.do(0, http.MethodPut, "own", web.Body("own")).RequireStatus(http.StatusOK)
+		time.Sleep(time.Second)
+		w.cache("o")
+		w.store.put("o", "new")
+		time.Sleep(25 * time.Millisecond)
+		w.do(w.leader(), http.MethodGet, "o").BodyIs("new")
+	})
+}

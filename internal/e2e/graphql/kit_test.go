@@ -79,7 +79,8 @@ func (w *world) awaitAudit(texts ...string) {
 	w.T.Helper()
 	read := func() string {
 		log, _ := os.ReadFile(filepath.Join(w.Dir, "audit")) // it may not exist yet
-		return string(log)
+		refusals, _ := os.ReadFile(filepath.Join(w.Dir, "audit.denied"))
+		return string(log) + string(refusals)
 	}
 	testkit.Wait{Details: read}.Until(w.T, fmt.Sprint(texts), func() bool { return testkit.HasLine(read(), texts) })
 }

@@ -6,7 +6,7 @@ import (
 	"rookery/internal/object"
 )
 
-// The promises of docs/reference/limits.md, docs/reference/s3-failures.md and docs/features/prefetch.md.
+// The promises of docs/reference/limits.md, docs/guide/operations.md and docs/features/prefetch.md.
 const (
 	listPrice            = 12.5 // in GETs
 	guesses, guessBytes  = 96, 128 * mib

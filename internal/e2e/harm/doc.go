@@ -36,8 +36,8 @@
 // # The three ways
 //
 // The same S3 clients run once straight at the store, and twice through nodes. The nodes are those of run.Start, with
-// the files of `rookery init --writes --memory 1GiB`. In the subtest confirmed, the files choose no lifetime, so the
-// store confirms each read. In the subtest lifetime, they have `--ttl 1h`. Both have the same checks and margins.
+// the files of `rookery init --writes --memory 1GiB`. In the subtest confirmed, the files have no TTL, so each read
+// is revalidated. In the subtest lifetime, they have `--ttl 1h`. Both have the same checks and margins.
 //
 // The clock is simulated (testing/synctest), and the network and the disks are in memory and take no time. So all ways
 // have equal hops, and the test measures what nodes decide, not how fast they are.
@@ -98,6 +98,12 @@
 //   - It may also wait until such requests of other nodes have ended. At a store that queues, a team with such
 //     reads needs only half of its straight rate.
 //   - A read of an object whose prefetch the store has just refused may wait for the retry of that prefetch.
+//
+// At 1.3 times the origin's capacity, waiting reads make 9 % of uploads fail five attempts instead of under 1 %, while
+// 27 % of reads without retries fail instead of 34 %. With s3.retry.max_refused_attempts: 1, 1.6 % of uploads fail.
+//
+// While the origin keeps refusing a prefix's changing keys, prewarming has only one request. A read that joins a
+// refused prefetch waits up to 200 ms for its retry.
 //
 // # Running
 //

@@ -9,7 +9,7 @@ import (
 	"rookery/internal/object"
 )
 
-// This file checks the rules of docs/reference/s3-failures.md by counting requests at the store.
+// This file checks the rules of docs/guide/operations.md by counting requests at the store.
 
 const (
 	// promptly is how long a node may take to pass an attempt on.

@@ -22,8 +22,8 @@ type way string
 
 const (
 	straight     way = "straight"
-	withLifetime way = "lifetime"  // through nodes that have a lifetime of an hour
-	confirmed    way = "confirmed" // through nodes without a lifetime, so that the store confirms each read
+	withLifetime way = "lifetime"  // through nodes that have a TTL of an hour
+	confirmed    way = "confirmed" // through nodes without a TTL, which revalidate each read
 )
 
 // nodeWays are the ways that are compared with the straight one.

@@ -195,8 +195,20 @@ func TestAHookThatHidesHoldsWhereverItStands(t *testing.T) {
 	}
 }
 
+const longLivedAssets = `buckets:
+  - name: site
+    s3: {bucket: acme-site, region: eu-central-1}
+    cache: {ttl: 1h}
+    hooks:
+      response:
+        - match: "assets/*"
+          when: "status < 400"
+          set: {Cache-Control: "public, max-age=31536000, immutable"}
+    auth: {enabled: false}
+`
+
 func TestLifetimesLeaveErrorsAlone(t *testing.T) {
-	w := start(t, recipe(t, "A long lifetime for assets"))
+	w := start(t, longLivedAssets)
 	w.put("acme-site/assets/a.js", "text/javascript", "script")
 	const year = "public, max-age=31536000, immutable"
 	w.get("/site/assets/a.js").StatusIs(200).BodyIs("script").HeaderIs("Cache-Control", year)

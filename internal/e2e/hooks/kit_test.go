@@ -27,7 +27,17 @@ const (
 	region = "eu-central-1"
 )
 
-// recipe returns the YAML below a heading of the manual.
+// recipeBuckets names the bucket of each recipe for which the manual shows only the lines within a bucket.
+var recipeBuckets = map[string]string{
+	"A site for each host":       "sites",
+	"Security headers":           "site",
+	"Cache-Control for browsers": "site",
+	"Downloads with a file name": "files",
+	"Restrict uploads":           "photos",
+	"Transforms":                 "records",
+}
+
+// recipe returns the YAML below a heading of the manual, as a whole configuration.
 func recipe(t *testing.T, heading string) string {
 	t.Helper()
 	page := testkit.ReadFile(t, "../../../docs/features/hooks.md")
@@ -35,7 +45,28 @@ func recipe(t *testing.T, heading string) string {
 	if found == nil {
 		t.Fatalf("docs/features/hooks.md has no recipe %q", heading)
 	}
-	return string(found[1])
+	name, isPart := recipeBuckets[heading]
+	if !isPart {
+		return string(found[1])
+	}
+	return inBucket(name, string(found[1]))
+}
+
+// inBucket returns a configuration whose only bucket has the given lines. The bucket "photos" accepts uploads with an
+// access key, and any other is public.
+func inBucket(name, lines string) string {
+	setting, auth := "cache: {ttl: 1h}", "{enabled: false}"
+	if name == "photos" {
+		setting = "writes: true"
+		auth = `{enabled: true, sigv4: {keys: [` +
+			`{access_key: UPLOADER, secret_key: "${UPLOAD_SECRET}", actions: [read, write, delete]}]}}`
+	}
+	var text strings.Builder
+	fmt.Fprintf(&text, "buckets:\n  - name: %s\n    s3: {bucket: acme-%[1]s, region: %s}\n    %s\n", name, region, setting)
+	for line := range strings.Lines(lines) {
+		text.WriteString("    " + line)
+	}
+	return text.String() + "    auth: " + auth + "\n"
 }
 
 // world is a node, its S3, and a service that replaces digits.

@@ -70,7 +70,7 @@ func TestDownloadsWithAFileName(t *testing.T) {
 }
 
 func TestAFolderForEachUser(t *testing.T) {
-	w := start(t, recipe(t, "A folder for each user"))
+	w := start(t, recipe(t, "A prefix for each user"))
 	w.put("acme-home/users/ann/a.txt", "text/plain", "of Ann")
 	w.put("acme-home/users/bob/a.txt", "text/plain", "of Bob")
 	as := func(user, path string) web.Response {
@@ -94,8 +94,20 @@ func TestAFolderForEachUser(t *testing.T) {
 	}
 }
 
+const refuseSQLInjection = `buckets:
+  - name: assets
+    s3: {bucket: acme-assets, region: eu-central-1}
+    cache: {ttl: 1h}
+    hooks:
+      request:
+        - deny: true
+          when: >-
+            key.matches(r"(?i)'\s*(or|and)\s.*=|'\s*(--|;)|\bunion\s+(all\s+)?select\b|;\s*drop\s+table")
+    auth: {enabled: false}
+`
+
 func TestPathsThatLookLikeSQLInjection(t *testing.T) {
-	w := start(t, recipe(t, "Refuse paths that look like SQL injection"))
+	w := start(t, refuseSQLInjection)
 	for _, name := range []string{"a' OR '1'='1", "a'--", "a'; DROP TABLE users", "1 UNION ALL\nSELECT a", "1;drop table a"} {
 		w.put("acme-assets/"+name, "text/plain", "text")
 		w.get("/assets/" + url.PathEscape(name)).StatusIs(403)
@@ -110,7 +122,7 @@ func TestPathsThatLookLikeSQLInjection(t *testing.T) {
 }
 
 func TestARedactingService(t *testing.T) {
-	w := start(t, recipe(t, "A redacting service"))
+	w := start(t, recipe(t, "Transforms"))
 	for _, name := range []string{"patients/a", "patients/b", "prices"} {
 		w.put("acme-records/"+name, "text/plain", "born 1970")
 	}

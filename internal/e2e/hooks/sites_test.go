@@ -7,8 +7,26 @@ import (
 	"rookery/internal/testkit/web"
 )
 
+// cleanURLs ends with the hook that the manual gives for clean URLs.
+const cleanURLs = `buckets:
+  - name: site
+    path_prefix: /
+    s3: {bucket: acme-site, region: eu-central-1}
+    cache: {ttl: 1h}
+    index_document: index.html
+    hooks:
+      request:
+        - {match: "shop-2019/*", deny: true, status: 410}
+        - when: "key.matches('^blog/[0-9]{4}/[0-9]{2}/.')"
+          redirect: "key.substitute('^blog/([0-9]{4})/[0-9]{2}/(.*)', '/posts/$1/$2')"
+          status: 301
+          keep_query: true
+        - {when: "key != '' && !key.endsWith('/')", if_missing: "key + '.html'"}
+    auth: {enabled: false}
+`
+
 func TestCleanURLs(t *testing.T) {
-	w := start(t, recipe(t, "Clean URLs"))
+	w := start(t, cleanURLs)
 	for _, name := range []string{"index.html", "about.html", "v1.2.html", "docs/index.html", "shop-2019/a"} {
 		w.put("acme-site/"+name, "text/html", name)
 	}
@@ -40,7 +58,7 @@ func TestASiteForEachHost(t *testing.T) {
 }
 
 func TestLifetimesByTheKindOfFile(t *testing.T) {
-	w := start(t, recipe(t, "Lifetimes by the kind of file"))
+	w := start(t, recipe(t, "Cache-Control for browsers"))
 	for name, want := range map[string]string{
 		"app.3f9a1c27.js": "max-age=31536000, immutable", "INDEX.HTML": "no-cache", "IMG_0001.JPG": "max-age=3600", "app.js": "max-age=3600",
 	} {
@@ -58,7 +76,7 @@ func TestRecipesAcceptOrdinaryNames(t *testing.T) {
 	w.get("/users/john.doe").StatusIs(200).BodyIs("the page")
 	w.get("/v1.2/docs").StatusIs(200).BodyIs("the page")
 	w.get("/LOGO.PNG").StatusIs(404)
-	w = start(t, recipe(t, "Refuse paths that look like SQL injection"))
+	w = start(t, refuseSQLInjection)
 	for _, name := range []string{"Reunion selection.jpg", "union selected.pdf"} {
 		w.put("acme-assets/"+name, "image/jpeg", "x")
 		w.get("/assets/" + strings.ReplaceAll(name, " ", "%20")).StatusIs(200)

@@ -83,14 +83,14 @@ func TestTryAgreesAboutTheRecipes(t *testing.T) {
 		w.compareWithTry(get(target), try.Request{Status: status})
 	}
 
-	w = start(t, recipe(t, "A folder for each user"))
+	w = start(t, recipe(t, "A prefix for each user"))
 	w.put("acme-home/users/ann/a", "text/plain", "users/ann/a 1970")
 	for _, target := range []string{"/home/me/a", "/home/users/ann/a", "/home/users/bob/a", "/home/me/../a", "/nowhere/a"} {
 		w.compareWithTry(get(target, ann...), asAnn)
 		w.compareWithTry(get(target), try.Request{})
 	}
 
-	w = start(t, recipe(t, "Only images as uploads"))
+	w = start(t, recipe(t, "Restrict uploads"))
 	for _, q := range []request{
 		upload("PUT", "a.png", "pixels", kind, "image/png"), upload("PUT", "a.png", "page", kind, "text/html"),
 		upload("PUT", "a.txt", "pixels", kind, "image/png"), upload("POST", "a.png?uploads", "", kind, "text/html"),

@@ -68,7 +68,7 @@ const (
 )
 
 func TestOnlyImagesAsUploads(t *testing.T) {
-	w := start(t, recipe(t, "Only images as uploads"))
+	w := start(t, recipe(t, "Restrict uploads"))
 	w.put("acme-photos/old.png", "image/png", "pixels")
 	w.put("acme-photos/page.png", "text/html", "page")
 	w.checkUploads([]uploadCase{
@@ -104,7 +104,7 @@ func TestOnlyImagesAsUploads(t *testing.T) {
 // The manual's text below the recipe has this hook.
 func TestALimitOnTheSizeOfUploads(t *testing.T) {
 	const hook = `        - {when: "content_length > 5", deny: true}` + "\n"
-	w := start(t, strings.Replace(recipe(t, "Only images as uploads"), "    auth:", hook+"    auth:", 1))
+	w := start(t, strings.Replace(recipe(t, "Restrict uploads"), "    auth:", hook+"    auth:", 1))
 	w.put("acme-photos/old.png", "image/png", "pixels")
 	w.checkUploads([]uploadCase{
 		{"at the limit", upload("PUT", "a.png", "pixel", kind, "image/png"), 200},

@@ -119,7 +119,7 @@ func TestRequestsThatAreNeverPassedOn(t *testing.T) {
 
 func TestAPostToAnotherBucketIsStillRefused(t *testing.T) {
 	s3 := s3test.Start(t)
-	w := start(t, open+fmt.Sprintf(`, {name: plain, s3: {bucket: plain, endpoint: %q, anonymous: true}}`, s3.URL))
+	w := start(t, open+fmt.Sprintf(`, {name: plain, s3: {bucket: plain, endpoint: %q, anonymous: true}, auth: {enabled: false}}`, s3.URL))
 	w.post("/plain/api/models/acme/tiny/paths-info/main", "paths=a").RequireStatus(405)
 	w.post("/", "").RequireStatus(405)
 }

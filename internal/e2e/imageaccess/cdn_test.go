@@ -23,8 +23,8 @@ func TestResponsesToAuthorizationAreHiddenFromCDNs(t *testing.T) {
 	for name, c := range map[string]struct{ control, own, want string }{
 		"plain":         {"max-age=60", "", "private"},
 		"for-cdns":      {"max-age=60", "max-age=600", "private"},
-		"public":        {"public, max-age=60", "", ""},
-		"public-to-cdn": {"max-age=60", "public,max-age=600", "public,max-age=600"},
+		"public":        {"public, max-age=60", "", "private"},
+		"public-to-cdn": {"max-age=60", "public,max-age=600", "private"},
 	} {
 		for _, in := range []string{"private/", "public/", "trusting/"} {
 			w.put(in+name, "text/plain", []byte("text"), func(m *s3test.Meta) {

@@ -29,6 +29,7 @@ var shop = `
     error_document: paid/error.png
     s3: {S3, bucket: stock, prefix: site/}
     anonymous_versions: true
+    trust_public: true
     ` + publicAuth + `
     compress: {enabled: true, min_size: 1}
     images:

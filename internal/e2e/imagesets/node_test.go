@@ -50,7 +50,7 @@ func openSet(t *testing.T, folder string) *set {
 		Program: os.Getenv("ROOKERY_IMAGE_PROGRAM"), Nodes: 1,
 		Buckets: fmt.Sprintf(`
   - {name: sets, path_prefix: /sets, images: {enabled: true, allow: any, engine: %s, new_variants: {burst: 10000}},
-    s3: {bucket: sets, region: eu-1, endpoint: %q, anonymous: true, path_style: true}}
+    s3: {bucket: sets, region: eu-1, endpoint: %q, anonymous: true, path_style: true}, auth: {enabled: false}}
 `, s.engine, origin.URL),
 	})
 	s.url = "http://" + all[0].Client + "/sets/"

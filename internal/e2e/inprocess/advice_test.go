@@ -59,7 +59,7 @@ func locks(a application) {
 	}
 }
 
-// besidePointers reads objects, and as often a name that the profile lakehouse confirms whatever the bucket's lifetime.
+// besidePointers reads objects, and as often a name that the profile lakehouse revalidates whatever the bucket's TTL.
 func besidePointers(a application) {
 	a.put("dir/_last_checkpoint", 10, s3test.Meta{})
 	reads(nil, 0)(a)
@@ -145,15 +145,30 @@ var adviceCases = []struct {
 		reads(cacheControl("no-store"), 0),
 	},
 	{"max_size", "excluded", "freshness: {max_size: 10B}", noSetting, "raise buckets[].cache.freshness.max_size", reads(nil, 0)},
+	{readOnly + "a short ttl", "expired", "ttl: 1ms", "ttl: 24h", "", reads(nil, aMoment)},
+	{readOnly + "a ttl below max-age", "expired", "ttl: 1ms", "ttl: 24h", "", reads(cacheControl("max-age=9999"), aMoment)},
+	{readOnly + "no ttl", "no_lifetime", "ttl: 0s", "ttl: 24h", "", reads(nil, 0)},
+	{
+		readOnly + "no-cache under ttl", "no_cache", "ttl: 1ms", "ttl: 24h, freshness: {override: {fresh: 24h}}",
+		"override.fresh: 24h. Also raise buckets[].cache.ttl to 24h", reads(cacheControl("no-cache"), aMoment),
+	},
+	{
+		readOnly + "404s under ttl", "missing", "ttl: 1ms", "ttl: 5m, freshness: {negative_404: 5m}",
+		"negative_404: 5m. Also raise buckets[].cache.ttl to 5m", inRounds(http.MethodGet, "b/dir/no%d", nil, aMoment),
+	},
+	{
+		"a ttl beside a profile", "expired", "profile: exclusive, ttl: 1ms", "profile: exclusive",
+		"Remove buckets[].cache.ttl, which overrides", reads(nil, aMoment),
+	},
 	{readOnly + "expired", "expired", atOnce, "freshness: {default: 24h}", "default: 24h", reads(nil, aMoment)},
 	{
-		readOnly + "strict", "no_lifetime", "profile: strict", "profile: strict, freshness: {default: 24h}", "default: 24h",
+		readOnly + "strict", "no_lifetime", "profile: strict", "profile: strict, ttl: 24h", "cache.ttl: 24h",
 		reads(nil, 0),
 	},
 	{
 		readOnly + "strict beside changes", "no_lifetime", "profile: strict",
-		`profile: strict, rules: [{match: "dir/*", freshness: {default: 24h}}]`,
-		`match: "dir/*". Set buckets[].cache.rules[].freshness.default: 24h`, besideChanges,
+		`profile: strict, rules: [{match: "dir/*", ttl: 24h}]`,
+		`match: "dir/*". Set buckets[].cache.rules[].ttl: 24h`, besideChanges,
 	},
 	{
 		readOnly + "max-age", "max_age", noSetting, "freshness: {override: {fresh: 24h}}", "override.fresh: 24h",
@@ -184,12 +199,12 @@ var adviceCases = []struct {
 		inRounds(http.MethodGet, "b/dir/no%d", nil, 0),
 	},
 	{
-		unwritten + "lakehouse", "no_lifetime", "profile: lakehouse", "profile: lakehouse, freshness: {default: 24h}",
-		"default: 24h, which overrides the profile. If no writer", besidePointers,
+		unwritten + "lakehouse", "no_lifetime", "profile: lakehouse", "profile: lakehouse, ttl: 24h",
+		"ttl: 24h, which overrides the profile. If no writer", besidePointers,
 	},
 	{
-		readOnly + "lakehouse", "no_lifetime", "profile: lakehouse", "profile: lakehouse, freshness: {default: 24h}",
-		"default: 24h, which overrides the profile. If no writer", besidePointers,
+		readOnly + "lakehouse", "no_lifetime", "profile: lakehouse", "profile: lakehouse, ttl: 24h",
+		"ttl: 24h, which overrides the profile. If no writer", besidePointers,
 	},
 	{
 		readOnly + "404s of pointers", "missing", "profile: lakehouse", "profile: lakehouse, freshness: {negative_404: 5m}",
@@ -323,7 +338,7 @@ func TestAdviceForABucketThatHasFallenBack(t *testing.T) {
 	c := afterWork(t, 1, "profile: followed", reads(nil, 0))
 	var v admin.Why
 	testkit.Until(t, "there is advice", func() bool { c.getAdmin(0, "/admin/savings/why", &v); return len(v.Advice) > 0 })
-	if len(v.Advice) != 1 || v.Advice[0].Cause != "no_lifetime" || !strings.Contains(v.Advice[0].Text, "Mend its subscription") {
+	if len(v.Advice) != 1 || v.Advice[0].Cause != "no_lifetime" || !strings.Contains(v.Advice[0].Text, "Repair its subscription") {
 		t.Errorf("got %+v, want only the advice to mend the subscription", v.Advice)
 	}
 }

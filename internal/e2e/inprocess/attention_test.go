@@ -166,7 +166,7 @@ func TestDeniedMissesNeedAttentionButLeaveTheNodeHealthy(t *testing.T) {
 	for k := range 10 {
 		c.expectStatus(http.StatusForbidden, 0, http.MethodGet, fmt.Sprint("cold-", k), "", nil)
 	}
-	c.awaitAttention("while S3 denies", attention{warnings: "S3 denies nearly all misses of bucket b on rook-0."})
+	c.awaitAttention("while S3 denies", attention{warnings: "S3 has denied nearly all misses of bucket b on rook-0 in"})
 	var v admin.Nodes
 	c.getAdmin(0, "/admin/nodes", &v)
 	s := v.Nodes[0].Status

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -133,8 +134,8 @@ var causeWorkloads = []struct {
 		a.purged(0, `"key": "k"`)
 		a.download(0, a.put("k", 1000, s3test.Meta{}))
 		a.S3.Delete(bucket, "k")
-		a.wantStatus(http.MethodGet, "b/k", http.StatusNotFound)
-	}, counts{"uncached": 1, "changed": 2}},
+		a.wantStatus(http.MethodGet, "b/k", http.StatusNotFound) // no HEAD has succeeded yet, so a GET confirms the 404
+	}, counts{"uncached": 1, "changed": 3}},
 	{"writes", "", func(a application) {
 		a.download(0, a.upload(0, "b/k", 1, 1000))
 		a.download(0, a.upload(0, "b/k", 2, 1000))
@@ -204,6 +205,27 @@ func TestEachRequestToS3HasItsCause(t *testing.T) {
 			a.wantCauses(w.want)
 		})
 	}
+}
+
+// Only prewarming counts as prewarming, although a revalidation in the background has the same priority.
+func TestAChangeThatIsFoundInTheBackgroundCountsAsAChange(t *testing.T) {
+	t.Parallel()
+	a := newApplication(t, 1, "cache: {freshness: {default: 1ms, stale_while_revalidate: 1h}}",
+		func(cfg *config.Config, o *run.Options) { withRoundPrices(cfg, o); alone(cfg, o) })
+	old := a.put("k", 1000, s3test.Meta{})
+	a.download(0, old)
+	a.awaitFetches()
+	a.S3.Put(pattern.Object{Bucket: bucket, Key: "k", Version: "2", Size: 1000}, s3test.Meta{})
+	a.awaitAge(2 * time.Millisecond)
+	a.download(0, old)
+	testkit.Until(t, "a second GET", func() bool {
+		return slices.ContainsFunc(a.S3.Requests()[1:], func(r s3test.Request) bool { return r.Method == http.MethodGet })
+	})
+	a.awaitFetches()
+	if _, got := a.why(); len(got) != 2 || got["uncached"] != 1 || got["changed"] == 0 {
+		t.Errorf("got the causes %v, want one uncached and otherwise only changed", got)
+	}
+	t.Log(a.S3.Requests())
 }
 
 func withS3Access(cfg *config.Config, o *run.Options) {

@@ -54,9 +54,11 @@ func TestExplanationsCostOneHeadAndCacheNothing(t *testing.T) {
 	c.read(0, plain)
 	testkit.Until(t, "the object is cached", func() bool { _, v := c.explained(1, "plain"); return v.Cached })
 	c.S3.Forget()
-	if got, v := c.explained(1, "plain"); got != "" || v.S3Status != 0 {
-		t.Errorf("a fresh object: got %+v, want no reasons and no request", v)
+	if got, v := c.explained(1, "plain"); got != "" || v.Change != "" {
+		t.Errorf("a fresh object: got %+v, want no reasons and no change", v)
 	}
+	c.requests("plain", 1, 0)
+	c.S3.Forget()
 	if got, v := c.explained(0, "dir/../private"); got != "unknown" {
 		t.Errorf("a name with two readings: got %+v, want it to be unknown", v)
 	}

@@ -11,6 +11,7 @@ import (
 	"rookery/admin"
 	"rookery/internal/config"
 	"rookery/internal/lib/pattern"
+	"rookery/internal/object"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/s3test"
@@ -156,7 +157,8 @@ func firstClientLeaves(c *testCluster) {
 func TestCacheSurvivesARestart(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	c := newCluster(t, 3, nil)
+	// Without this setting, a range would revalidate the partly cached object.
+	c := newCluster(t, 3, func(cfg *config.Config, _ *run.Options) { cfg.Buckets[0].Freshness.OnHead = object.ConfirmNever })
 	all := []pattern.Object{
 		c.put("empty", 0, s3test.Meta{}), c.put("small", 1000, s3test.Meta{}), c.put("weak", 300_000, s3test.Meta{ETag: `W/"1"`}),
 		c.put("middle", 5*mib+3, s3test.Meta{}), c.put("two extents", 70*mib, s3test.Meta{}),

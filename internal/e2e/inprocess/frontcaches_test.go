@@ -20,7 +20,7 @@ import (
 	"rookery/internal/testkit/web"
 )
 
-// frontCaches are the caches with the settings in docs/reference/caches-in-front.md. Varnish has only its
+// frontCaches are the caches with the settings in docs/guide/proxies.md. Varnish has only its
 // built-in rules.
 var frontCaches = map[string]struct {
 	program, file string

@@ -26,7 +26,7 @@ func tokenOf(subject string, life time.Duration) string {
 
 // withAuth adds a jwt section to every node's configuration, and an auth section to its bucket.
 func withAuth(t *testing.T, jwtSection, authSection string) change {
-	text := "jwt: " + jwtSection + "\nbuckets: [{name: b, s3: {bucket: o}, auth: " + authSection + "}]"
+	text := "jwt: " + jwtSection + "\ncache: {ttl: 1h}\nbuckets: [{name: b, s3: {bucket: o}, auth: " + authSection + "}]"
 	file := inproc.Config(t, text)
 	return func(c *config.Config, _ *run.Options) { c.JWT, c.Buckets[0].Auth = file.JWT, file.Buckets[0].Auth }
 }
@@ -34,7 +34,7 @@ func withAuth(t *testing.T, jwtSection, authSection string) change {
 // withBuckets adds a section to every node's configuration, and buckets that are like its first one but
 // have other auth sections.
 func withBuckets(t *testing.T, section string, auth map[string]string) change {
-	text := section + "\nbuckets:\n"
+	text := section + "\ncache: {ttl: 1h}\nbuckets:\n"
 	for name, own := range auth {
 		text += fmt.Sprintf("  - {name: %s, s3: {bucket: o}, auth: %s}\n", name, own)
 	}

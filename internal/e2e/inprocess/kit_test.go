@@ -92,7 +92,7 @@ admin: {address: 127.0.0.1, token: %s}
 cluster: {gossip_key: %s, expect: %d}
 cache: {memory: 128MiB, disk: 1GiB, freshness: {default: 1h, negative: 1h}}
 buckets:
-  - {name: %s, anonymous_lists: true, anonymous_versions: true,
+  - {name: %s, auth: {enabled: false}, anonymous_lists: true, anonymous_versions: true,
      s3: {bucket: %s, region: eu-1, endpoint: "%s", anonymous: true, parallel: 1}}
 `, i, c.Dirs[i], token, base64.StdEncoding.EncodeToString(bytes.Repeat([]byte{7}, 32)), len(c.Nodes), bucket, bucket, c.S3.URL)
 }

@@ -17,6 +17,7 @@ import (
 	"rookery/internal/object"
 	"rookery/internal/run"
 	"rookery/internal/testkit"
+	"rookery/internal/testkit/ports"
 	"rookery/internal/testkit/s3test"
 	"rookery/internal/testkit/web"
 )
@@ -30,6 +31,7 @@ const urlSecret = "32 or more characters that nobody guesses"
 
 const matrixFile = `
 jwt: {enabled: true, algorithm: HS256, secret: ` + tokenSecret + `, issuer: "https://issuer.test", audience: rookery}
+cache: {ttl: 1h}
 buckets:
   - {name: open, anonymous_lists: true, s3: {bucket: open}, auth: {enabled: false}}
   - {name: tokens, s3: {bucket: tokens}, auth: {enabled: true, jwt: {enabled: true}}}
@@ -66,7 +68,10 @@ func matrixConfig(t *testing.T, p policies) change {
 type policies struct{ up, down *httptest.Server }
 
 func newPolicies(t *testing.T) policies {
-	return policies{web.Serve(t, policy(t, "policy")), web.Serve(t, policy(t, "undecided"))}
+	down := &httptest.Server{Listener: ports.Listen(t), Config: &http.Server{Handler: policy(t, "undecided")}}
+	down.Start()
+	t.Cleanup(down.Close)
+	return policies{web.Serve(t, policy(t, "policy")), down}
 }
 
 // policy returns the policy server of one bucket. It fails the test if it receives a request

@@ -248,10 +248,10 @@ func TestEveryDocumentedMetricIsThere(t *testing.T) {
 		name, _, _ = strings.Cut(name, "{")
 		families[strings.TrimSuffix(name, "_bucket")] = true
 	}
-	text := testkit.ReadFile(t, filepath.Join("..", "..", "..", "docs", "metrics.md"))
+	text := testkit.ReadFile(t, filepath.Join("..", "..", "..", "docs", "reference", "metrics.md"))
 	for _, m := range documented.FindAllStringSubmatch(string(text), -1) {
 		if !families[m[1]] && !otherMetrics[m[1]] {
-			t.Errorf("/metrics has no %s, which docs/metrics.md lists: register it when the node starts. "+
+			t.Errorf("/metrics has no %s, which docs/reference/metrics.md lists: register it when the node starts. "+
 				"If it needs a setting that this test does not have, add it to otherMetrics", m[1])
 		}
 	}

@@ -87,9 +87,7 @@ func TestReplicaFailover(t *testing.T) {
 	healthy := func() float64 {
 		return c.metrics(owner)[`rookery_origin_healthy{bucket="b",replica="primary"}`]
 	}
-	if healthy() != 0 {
-		t.Error("the first replica counts as healthy")
-	}
+	testkit.Until(t, "a failed probe opens the first replica's breaker", func() bool { return healthy() == 0 })
 	gate.Open()
 	c.S3.Everything(nil)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)

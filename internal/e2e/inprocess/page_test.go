@@ -101,6 +101,7 @@ func TestPage(t *testing.T) {
 		b.open("nodes")
 		b.await("#nodes-rows", "rook-2")
 		b.await("#council", "rook-0, rook-1, rook-2")
+		c.expectStatus(404, 0, "GET", "a-recent-response", "", nil)
 		b.await("#s3-rows", "available")
 		b.await("#reserves-rows", "b:<img *")
 		b.await("#reserves-rows", "3 MiB")
@@ -111,7 +112,7 @@ func TestPage(t *testing.T) {
 		b.await("#hottest-keys", "b/=1+1")
 		b.await("#hottest-keys", "b/"+strange.Key)
 		b.do(chromedp.Click(chromedp.CSS("#hottest-keys a")))
-		b.await("#found", "plain HTTP client is a hit")
+		b.await("#found", "The next read is a hit")
 		b.await("#found h2", "b/"+strange.Key)
 		b.await("#found tbody", "3 of 3 chunks")
 		if n := evaluate[int](b, "document.images.length"); n != 0 {

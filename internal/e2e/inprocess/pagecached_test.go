@@ -51,7 +51,7 @@ func TestPagePredictsTheNextRead(t *testing.T) {
 			c.awaitFetches()
 			b.lookUp(key)
 			b.await("#found-text", "some or all of its bytes are not")
-			b.await("#found-reasons", "plain HTTP client is a miss")
+			b.await("#found-reasons", "The next read is a miss")
 			b.lacks("#found", "whole object", "is a hit")
 		}
 		b.fits("incomplete")
@@ -61,7 +61,7 @@ func TestPagePredictsTheNextRead(t *testing.T) {
 		c.expectStatus(404, 0, "GET", "nothing", "", nil)
 		b.lookUp("nothing")
 		b.await("#found-text", "S3's response 404 is cached")
-		b.await("#found-reasons", "plain HTTP client gets 404 from the cache")
+		b.await("#found-reasons", "The next read gets 404 from the cache")
 		b.fits("absent")
 		wantRead(t, "nothing", "HIT")
 	})
@@ -72,8 +72,11 @@ func TestPagePredictsTheNextRead(t *testing.T) {
 		c.read(0, o)
 		c.awaitFetches()
 		b.press("#lookup", "Look up")
-		b.await("#found-reasons", "plain HTTP client is a hit")
+		b.await("#found-reasons", "The next read is a hit")
 		b.await("#folder-rows", "k\t1,000 B\tall")
+		if n := evaluate[int](b, `document.querySelectorAll("#found-reasons li").length`); n != 1 {
+			t.Errorf("got %d findings, want one prediction", n)
+		}
 		wantRead(t, o.Key, "HIT")
 	})
 }

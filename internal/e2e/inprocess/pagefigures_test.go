@@ -44,17 +44,18 @@ func TestPageOfCostlyReads(t *testing.T) {
 	b.step("confirmed reads are no hits", func(t *testing.T) {
 		b.await("#state", "All nodes are healthy")
 		b.awaitFigure("Hit ratio", "0.0%")
-		b.awaitFigure("Confirmed by S3", "90.0%")
-		b.awaitFigure("Lists per second", "1 since the start")
+		b.awaitFigure("Revalidated", "90.0%")
+		b.awaitFigure("Listings per second", "1 since the start")
 		b.awaitFigure("Writes per second", "2 since the start")
-		b.awaitRows("#sources-rows", "Memory", "Disk", "Other node", "S3", "Confirmed by S3")
+		b.awaitRows("#sources-rows", "Memory", "Disk", "Other node", "S3", "Revalidated")
 		testkit.Until(t, "the day has saved no requests", func() bool { return b.legend("#day-hits-chart")[0] == "0.0%" })
 	})
 	b.step("a bucket that refuses most requests needs attention", func(t *testing.T) {
 		for k := range 30 {
 			c.expectStatus(403, k%2, "PUT", "k", "", nil)
 		}
-		b.await("#state.warning", "Bucket b refuses most requests: 30 of 52 in the last 5 minutes, most often with status 403")
+		b.await("#state.warning", "Bucket b has refused most requests: 30 of ")
+		b.await("#state.warning", "in the last minute, most often with status 403")
 		b.awaitFigure("Errors per second", "30 since the start")
 		b.fits("refusing")
 	})
@@ -67,7 +68,7 @@ func TestPageOfCostlyReads(t *testing.T) {
 		lookUp("missing")
 		b.await("#found-reasons", "S3 has no such object (404")
 		lookUp("confirmed")
-		b.await("#found-reasons", "S3 confirms each read, because S3 sends Cache-Control: no-cache.")
+		b.await("#found-reasons", "Each read is revalidated, because S3 sends Cache-Control: no-cache.")
 		b.fits("confirmed")
 		lookUp("unstored")
 		b.await("#found-reasons", "goes to S3, because the object may not be cached")

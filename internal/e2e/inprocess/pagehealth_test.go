@@ -66,10 +66,10 @@ func TestPageOfAStoreThatDeniesMisses(t *testing.T) {
 		}
 	}
 	b.login("http://"+c.AdminAddress(0)+"/", token)
-	b.await("#state.warning", "S3 denies nearly all misses of bucket b")
+	b.await("#state.warning", "S3 has denied nearly all misses of bucket b")
 	b.fits("denied")
 	b.open("nodes")
-	b.await("#s3-rows", "denies nearly all misses of rook-0")
+	b.await("#s3-rows", "has denied nearly all misses of rook-0")
 }
 
 // TestPageExportsRowsThatAddUp checks each grouping's file while the nodes have a price.

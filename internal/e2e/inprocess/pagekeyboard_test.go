@@ -150,7 +150,7 @@ func savingsByKeys(b *browser) {
 func objectsByKeys(b *browser) {
 	b.tabToPage("Objects")
 	b.awaitRows("#folder-rows", "b")
-	b.tab("Name of an object", "hit/"+kb.Enter)
+	b.tab("Key or prefix", "hit/"+kb.Enter)
 	b.awaitRows("#folder-rows", "k")
 	b.lacks("#objects", "Link to this object")
 	b.tab("k", kb.Enter)
@@ -210,7 +210,7 @@ func TestPageWithAHastyPointer(t *testing.T) {
 func TestPageHasWordsForEachReason(t *testing.T) {
 	script, err := os.ReadFile("../../../admin/page/files/reasons.js")
 	testkit.Must(t, err)
-	for file, head := range map[string]string{"reference/logs.md": "| reason |", "metrics.md": "| `reason` |"} {
+	for file, head := range map[string]string{"reference/logs.md": "| reason |", "reference/metrics.md": "| `reason` |"} {
 		text, err := os.ReadFile("../../../docs/" + file)
 		testkit.Must(t, err)
 		_, table, _ := strings.Cut(string(text), "\n"+head)

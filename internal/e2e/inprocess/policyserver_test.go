@@ -89,7 +89,7 @@ func TestOpenFGADecides(t *testing.T) {
 	}))
 	defer policy.Close()
 	text := "jwt: {enabled: true, algorithm: HS256, secret: " + tokenSecret + "}\n" +
-		"buckets: [{name: b, s3: {bucket: o}, auth: {enabled: true, challenge: bearer}, " +
+		"cache: {ttl: 1h}\nbuckets: [{name: b, s3: {bucket: o}, auth: {enabled: true, challenge: bearer}, " +
 		"authorization: {type: openfga, openfga_url: \"" + policy.URL +
 		"\", openfga_store: S, token: fga-t0ken, openfga_timeout: 5s}}]"
 	file := inproc.Config(t, text)
@@ -193,10 +193,10 @@ func TestAPolicyServerWithATokenAndACertificate(t *testing.T) {
 // TestReadsWithoutADecision checks that a policy server without an answer allows reads only if the
 // configuration says so.
 func TestReadsWithoutADecision(t *testing.T) {
-	policy := httptest.NewServer(http.NotFoundHandler())
-	policy.Close()
+	policy := "http://" + testkit.RefusingAddress(t)
 	for mode, want := range map[string]int{"closed": http.StatusForbidden, "open": http.StatusOK} {
-		text := "buckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, authorization: {type: opa, opa_url: \"" + policy.URL +
+		text := "cache: {ttl: 1h}\nbuckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, " +
+			"authorization: {type: opa, opa_url: \"" + policy +
 			"\", opa_policy_path: a, opa_fail_mode: " + mode + "}}]"
 		file, warnings, err := config.Parse("test", []byte(text), inproc.NoEnv)
 		if err != nil || len(warnings) > 0 != (mode == "open") {

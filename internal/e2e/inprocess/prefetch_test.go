@@ -131,7 +131,7 @@ func TestExpiredObjectsAreRevalidatedAhead(t *testing.T) {
 	c.awaitAge(4 * time.Second) // the first reads no longer count as recent
 	c.purged(0, `"prefix": "f/", "soft": true`)
 	c.S3.Forget()
-	isRevalidated := func(o pattern.Object) bool { return c.S3.Count(http.MethodGet, bucket, o.Key) > 0 }
+	isRevalidated := func(o pattern.Object) bool { return c.S3.Count(http.MethodHead, bucket, o.Key) > 0 }
 	next := 0
 	for ; !isRevalidated(objects[next]); next++ {
 		if next == len(objects)-1 {
@@ -142,9 +142,6 @@ func TestExpiredObjectsAreRevalidatedAhead(t *testing.T) {
 	}
 	c.read(0, objects[next])
 	for _, o := range objects[:next+1] {
-		c.requests(o.Key, 0, 1)
-		if promised, _ := c.S3.Bytes(bucket, o.Key); promised != 0 {
-			t.Errorf("%s: S3 has sent %d bytes again, want a 304", o.Key, promised)
-		}
+		c.requests(o.Key, 1, 0)
 	}
 }

@@ -214,10 +214,12 @@ func TestPrewarmingSurvivesANode(t *testing.T) {
 					c.read(i, o)
 				}
 			}
-			// On a busy machine a node may briefly lack a lease. S3 then confirms the cached object.
-			isConfirmation := func(r s3test.Request) bool { return r.Status == http.StatusNotModified }
-			if all := slices.DeleteFunc(c.withoutProbes(), isConfirmation); len(all) != 0 {
-				t.Errorf("clients caused requests to S3: %v", all)
+			// On a busy machine a node may briefly lack a lease. It then revalidates the cached object.
+			isRevalidation := func(r s3test.Request) bool {
+				return r.Method == http.MethodHead || r.Status == http.StatusNotModified
+			}
+			if all := slices.DeleteFunc(c.withoutProbes(), isRevalidation); len(all) != 0 {
+				t.Errorf("clients caused GETs at S3: %v", all)
 			}
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"rookery/admin"
 	"rookery/internal/config"
@@ -148,11 +149,10 @@ func changeLast(c *config.Config, f func(*config.Bucket)) error {
 	return nil
 }
 
-// TestConcurrentReloads checks that a reload request is refused while another reload is
-// running.
-func TestConcurrentReloads(t *testing.T) {
+// An operator's reload after an edit often meets the reload that the edit has started.
+func TestAReloadWaitsForARunningOne(t *testing.T) {
 	c := newReloading(t, 1, nil)
-	begun, goOn := make(chan struct{}), make(chan struct{})
+	begun, goOn := make(chan struct{}, 2), make(chan struct{})
 	c.write(0, func(*config.Config) error {
 		begun <- struct{}{}
 		<-goOn
@@ -161,16 +161,12 @@ func TestConcurrentReloads(t *testing.T) {
 	first := make(chan error)
 	go func() { first <- c.Nodes[0].Reload(t.Context()) }()
 	<-begun
-	if status, _, text := c.post(0); status != http.StatusConflict || !strings.Contains(text, "reload_under_way") {
-		t.Errorf("%d %s", status, text)
-	}
-	close(goOn)
-	if err := <-first; err != nil {
-		t.Error(err)
-	}
-	c.write(0, func(*config.Config) error { return nil })
+	time.AfterFunc(200*time.Millisecond, func() { close(goOn) })
 	if status, done, text := c.post(0); status != http.StatusOK || done.Generation != 3 || !strings.Contains(text, `"changed": []`) {
 		t.Errorf("%d %s", status, text)
+	}
+	if err := <-first; err != nil {
+		t.Error(err)
 	}
 }
 
@@ -218,5 +214,27 @@ func TestAFileThatNeedsARestartRevokesButGrantsNothing(t *testing.T) {
 		if got := c.withToken(name, http.MethodGet, "/admin/token", "").Status; got != want {
 			t.Errorf("the token %q gets %d, want %d", name, got, want)
 		}
+	}
+}
+
+func TestAFileThatNeedsMoreMemoryAppliesItsOtherChanges(t *testing.T) {
+	c := newReloading(t, 1, nil)
+	c.put("k", 1000, s3test.Meta{})
+	memory := c.Nodes[0].Config().Cache.MemoryBytes
+	c.write(0, func(cfg *config.Config) error {
+		cfg.Cache.MemoryBytes, cfg.Buckets[0].PathPrefix = 2*memory, "/moved"
+		return nil
+	})
+	status, _, text := c.post(0)
+	if status != http.StatusUnprocessableEntity || !strings.Contains(text, "cache.memory") {
+		t.Errorf("got %d %s, want a refusal of cache.memory", status, text)
+	}
+	if status, _ := c.status(0, "/moved/k"); status != http.StatusOK || c.Nodes[0].Config().Cache.MemoryBytes != memory {
+		t.Errorf("got %d and %d bytes of memory, want 200 and %d", status, c.Nodes[0].Config().Cache.MemoryBytes, memory)
+	}
+	var health admin.Health
+	c.operators(0, "/health", &health)
+	if len(health.Reasons) != 1 || !strings.HasPrefix(health.Reasons[0], "the new configuration needs a restart") {
+		t.Errorf("got %+v, want a request for a restart", health)
 	}
 }

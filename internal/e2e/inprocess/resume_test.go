@@ -49,6 +49,38 @@ func TestCutDownloadCannotBeResumed(t *testing.T) {
 	}
 }
 
+// A player that starts again reads from byte 0, and then seeks. A balancer may send each request to another node.
+func TestClientThatBeginsAgainCanSeek(t *testing.T) {
+	c := newCluster(t, 3, nil)
+	old := c.put("film", 160*mib, s3test.Meta{})
+	next := pattern.Object{Bucket: bucket, Key: old.Key, Version: "2", Size: old.Size}
+	ask := func(i int, method, client string, from int64) *http.Response {
+		header := http.Header{"X-Forwarded-For": {client}, "Range": {fmt.Sprintf("bytes=%d-", from)}}
+		res, err := c.send(t.Context(), i, method, c.target(i, old.Key), header)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return res
+	}
+	const player, other = "192.0.2.1", "192.0.2.2"
+	cut := c.readUntilCut(ask(0, http.MethodGet, player, 0), func() { c.S3.Put(next, s3test.Meta{}) })
+	expect := func(when string, from int64, want int) {
+		for i := range c.Nodes {
+			res := ask(i, http.MethodGet, player, from)
+			res.Body.Close()
+			if res.StatusCode != want {
+				t.Errorf("%s, %d bytes before the cut at node %d: got %d, want %d", when, cut-from, i, res.StatusCode, want)
+			}
+		}
+	}
+	ask(1, http.MethodGet, other, 0).Body.Close()
+	ask(1, http.MethodHead, player, 0).Body.Close()
+	expect("after a HEAD and another client's read", cut-1, http.StatusPreconditionFailed)
+	ask(1, http.MethodGet, player, 0).Body.Close()
+	expect("after a new beginning", cut-1, http.StatusPartialContent)
+	expect("after a new beginning", cut, http.StatusPreconditionFailed)
+}
+
 // downloadUntilCut reads an object from the first node, calls replace after the first byte, and returns how many bytes
 // arrive.
 func (c *testCluster) downloadUntilCut(o pattern.Object, replace func()) int64 {
@@ -57,6 +89,12 @@ func (c *testCluster) downloadUntilCut(o pattern.Object, replace func()) int64 {
 	if err != nil {
 		c.T.Fatal(err)
 	}
+	return c.readUntilCut(res, replace)
+}
+
+// readUntilCut reads and closes a response. It calls replace after the first byte, and returns how many bytes arrive.
+func (c *testCluster) readUntilCut(res *http.Response, replace func()) int64 {
+	c.T.Helper()
 	defer res.Body.Close()
 	if _, err := io.CopyN(io.Discard, res.Body, 1); err != nil {
 		c.T.Fatal(err)
@@ -64,7 +102,7 @@ func (c *testCluster) downloadUntilCut(o pattern.Object, replace func()) int64 {
 	replace()
 	n, err := io.Copy(io.Discard, res.Body)
 	if err == nil {
-		c.T.Fatalf("the download of %s is complete, want it cut", o.Key)
+		c.T.Fatal("the download is complete, want it cut")
 	}
 	return 1 + n
 }

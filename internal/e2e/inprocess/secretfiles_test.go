@@ -113,7 +113,6 @@ func newRotating(t *testing.T) *rotating {
 		o.Loopback = true
 		o.FileInterval = 20 * time.Millisecond
 		text := strings.NewReplacer("anonymous: true", fmt.Sprintf("credentials_file: %q", r.secrets.path("credentials")),
-			"anonymous_lists:", "auth: {enabled: false}, anonymous_lists:",
 			"token: "+token, fmt.Sprintf("token_file: %q", r.secrets.path("token")), r.S3.URL, r.signed.URL).
 			Replace(r.configText(int(cfg.Node.Name[len("rook-")] - '0')))
 		path := filepath.Join(t.TempDir(), "rookery.yaml")

@@ -30,7 +30,7 @@ type traces struct {
 
 // withTiers returns a file whose bucket has the tiers, and every feature that handles bytes.
 func withTiers(t *testing.T, c *testCluster, s *shouter, tiers string) file {
-	text := strings.Replace(c.configText(0), "anonymous_lists: true,", fmt.Sprintf(`
+	text := strings.Replace(c.configText(0), "auth: {enabled: false}, anonymous_lists: true,", fmt.Sprintf(`
      cache: {tiers: %s, on_write: true, lists: 1m}, writes: true, video: {enabled: true}, compress: {enabled: true},
      auth: {enabled: true, public: true, sigv4: {keys: [{access_key: AKIDPROXY, secret_key: %q, actions: [read, list, write]}]}},
      `, tiers, signingSecret), 1)

@@ -26,8 +26,8 @@ func TestAnAnswerThatDoesNotBegin(t *testing.T) {
 	defer gate.Open()
 
 	impatient, patient := make(chan web.Response, 1), make(chan error, 1)
-	target, asSDK := c.target(0, o.Key).String(), web.Header("X-Amz-Checksum-Mode", "ENABLED")
-	go func() { impatient <- web.Try(t.Context(), c.Client.Do, http.MethodGet, target, asSDK) }()
+	target, signed := c.target(0, o.Key).String(), web.Header("X-Amz-Checksum-Mode", "ENABLED")
+	go func() { impatient <- web.Try(t.Context(), c.Client.Do, http.MethodGet, target, signed) }()
 	testkit.Until(t, "it waits for S3", func() bool { return c.metrics(0)["rookery_waiting_reads"] == 1 })
 	if done := c.reload(0, answersWithin(0)); len(done.Changed) != 1 || done.Changed[0] != "server.request_timeout" {
 		t.Errorf("changed: %v", done.Changed)

@@ -101,3 +101,29 @@ func TestAnUnusableTokenFileStopsNoNodeAndKeepsTheFormerToken(t *testing.T) {
 		})
 	}
 }
+
+func TestALostFileOfTheMainTokenIsCounted(t *testing.T) {
+	t.Parallel()
+	for name, lose := range map[string]func(string) error{
+		"deleted": os.Remove,
+		"emptied": func(file string) error { return os.Truncate(file, 0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			file, path := filepath.Join(t.TempDir(), "token"), filepath.Join(t.TempDir(), "rookery.yaml")
+			writeFile(t, file, []byte(token))
+			var c *testCluster
+			c = newStoppedCluster(t, 1, func(cfg *config.Config, o *run.Options) {
+				writeFile(t, path, []byte(strings.Replace(c.configText(0), "token: "+token, "token_file: "+file, 1)))
+				loaded, _, err := config.Load(path, os.LookupEnv)
+				testkit.Must(t, err)
+				*cfg, o.FileInterval = *loaded, 20*time.Millisecond
+			})
+			c.startAll()
+			testkit.Must(t, lose(file))
+			testkit.Until(t, "the metric counts the file", func() bool {
+				return c.metrics(0)["rookery_admin_token_files_unusable"] == 1
+			})
+		})
+	}
+}

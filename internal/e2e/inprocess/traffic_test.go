@@ -97,7 +97,7 @@ func TestARefusingBucketIsShownOnlyToOperators(t *testing.T) {
 		c.operators(0, "/admin/nodes", &v)
 		return len(v.Refusing) == 1 && v.Refusing[0].Responses == 30
 	})
-	const want = "Bucket b refuses most requests: 20 of 30 in the last 5 minutes, most often with status 403. To do: "
+	const want = "Bucket b has refused most requests: 20 of 30 in the last minute, most often with status 403. To do: "
 	if got := v.Refusing[0].Text; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want %q at its beginning", got, want)
 	}

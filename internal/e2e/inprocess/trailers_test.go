@@ -15,15 +15,13 @@ import (
 )
 
 // TestUploadsToAStoreWithoutTrailers sends objects and parts with right, wrong and unknown checksums through a node.
-// The store has plain HTTP and demands the checksums of parts, and the node has its default settings.
+// The store has plain HTTP and refuses trailers, and the node has its default settings.
 func TestUploadsToAStoreWithoutTrailers(t *testing.T) {
 	var stored sync.Map
 	s3 := web.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
-		isPart, hasSum := r.URL.Query().Has("uploadId"), r.Header.Get("X-Amz-Checksum-Crc32") != ""
-		isFramed := r.Header.Get("X-Amz-Trailer")+r.Header.Get("Content-Encoding") != ""
-		isAnnounced := r.Header.Get("X-Amz-Sdk-Checksum-Algorithm") != ""
-		if err != nil || isFramed || hasSum != isPart || isAnnounced != isPart {
+		announced := r.Header.Get("X-Amz-Trailer") + r.Header.Get("Content-Encoding") + r.Header.Get("X-Amz-Sdk-Checksum-Algorithm")
+		if err != nil || announced != "" {
 			w.WriteHeader(http.StatusNotImplemented)
 			return
 		}

@@ -81,16 +81,16 @@ func TestTransformRunsOnceForTheCluster(t *testing.T) {
 	c.purged(1, `"key": "text"`)
 	readAll(2)
 
-	// A read of the variant confirms the source with a HEAD, and a read of the source with a conditional GET.
-	for _, status := range []int{http.StatusOK, http.StatusNotModified} {
+	// A HEAD revalidates the source, whether the source or a variant is read first.
+	for _, readsSource := range []bool{false, true} {
 		c.S3.Forget()
 		c.purged(2, `"key": "text", "soft": true`)
-		if status == http.StatusNotModified {
+		if readsSource {
 			c.do(0, http.MethodGet, c.target(0, "text"), nil)
 		}
 		readAll(2)
-		if all := c.S3.Requests(); len(all) == 0 || all[0].Status != status {
-			t.Errorf("S3 has not confirmed the source with a %d: %v", status, all)
+		if all := c.S3.Requests(); len(all) == 0 || all[0].Method != http.MethodHead {
+			t.Errorf("S3 got %v, want a HEAD of the source", all)
 		}
 	}
 }

@@ -120,7 +120,8 @@ func TestANodeThatOwnsNothingKeepsRanges(t *testing.T) {
 	for _, r := range [][2]int64{{5, 10}, {mib - 9, 2*mib + 1}, {64*mib - 3*mib, 67 * mib}, {o.Size - 100, o.Size}} {
 		read := func() (asked int) {
 			before := a.asked(local)
-			body := a.call(local, http.MethodGet, "b/k", nil, "Range", fmt.Sprintf("bytes=%d-%d", r[0], r[1]-1)).Body
+			body := a.call(local, http.MethodGet, "b/k", nil,
+				"Range", fmt.Sprintf("bytes=%d-%d", r[0], r[1]-1), "If-Match", s3test.ETag(o)).Body
 			if err := o.Check(body, r[0]); err != nil || int64(len(body)) != r[1]-r[0] {
 				t.Fatalf("bytes %v: got %d bytes and error %v", r, len(body), err)
 			}

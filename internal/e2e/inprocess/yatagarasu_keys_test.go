@@ -34,6 +34,7 @@ func startOldFile(t *testing.T, o old) *testCluster {
 	if !strings.Contains(o.bucket, "auth:") {
 		o.bucket += "\n    auth: {enabled: false}"
 	}
+	o.cache = "freshness: {immutable: true}, " + o.cache // states the freshness, and leaves the TTL to the old keys
 	text := fmt.Sprintf(`
 server: {address: 127.0.0.1, port: 8080, %s}
 buckets:
@@ -42,7 +43,7 @@ buckets:
     s3: {bucket: b, region: eu-1, endpoint: "%s", access_key: AK, secret_key: SK, %s}
     %s
 cache: {disk: {cache_dir: %q, max_disk_cache_size_mb: 600}, %s}
-admin: {token: %s} # the only key that is not of the old program
+admin: {token: %s} # makes it a file of Rookery
 %s
 `, o.server, c.S3.URL, o.s3, o.bucket, c.Dirs[0], o.cache, token, o.rest)
 	c.change = func(cfg *config.Config, _ *run.Options) { *cfg = *inproc.Config(t, text) }

@@ -82,7 +82,7 @@ func TestAnOldFileServes(t *testing.T) {
 		t.Error(err)
 	}
 	var reasons []string
-	written := testkit.ReadFile(t, audited)
+	written := testkit.ReadFile(t, audited+".denied")
 	for line := range strings.Lines(string(written)) {
 		var e auditlog.Entry
 		testkit.Must(t, json.Unmarshal([]byte(line), &e))

@@ -35,8 +35,8 @@ shutdown: {drain: 0}
 config:
   cache: {freshness: {no_store: true}}
   buckets:
-    - {name: %[1]s, s3: {bucket: %[1]s, endpoint: "http://rookery-local", anonymous: true}}
-    - {name: %[2]s, s3: {bucket: %[2]s, endpoint: "http://rookery-local", anonymous: true}}
+    - {name: %[1]s, s3: {bucket: %[1]s, endpoint: "http://rookery-local", anonymous: true}, auth: {enabled: false}}
+    - {name: %[2]s, s3: {bucket: %[2]s, endpoint: "http://rookery-local", anonymous: true}, auth: {enabled: false}}
 `
 	hostPort = 18080
 )
@@ -47,8 +47,6 @@ func TestDaemonSet(t *testing.T) {
 	w := newWorld(ctx, t, "daemonset")
 	w.do(ctx, t, createSecret)
 	writeValues(t, w, 1)
-	// The client pod is an S3 client, so without a lifetime S3 would confirm each of its reads.
-	w.replace(t, "my-values.yaml", "\nconfig:", "\nconfig:\n  cache: {freshness: {default: 1h}}")
 	w.do(ctx, t, install, rollout)
 	w.client.find(ctx, t, w)
 	objects := w.fill(ctx, t, "owned")

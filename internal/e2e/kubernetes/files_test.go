@@ -47,7 +47,7 @@ node: {name: "${POD_NAME}", zone_file: /zone/name}
 server: {drain: %ds}
 admin: {address: 0.0.0.0, token_file: /secrets/admin_token}
 cluster: {join: ["dns+rookery-nodes:7946"], gossip_key_file: /secrets/gossip_key, expect: 3, spread: auto}
-cache: {memory: 400MiB, disk: 1800MiB, freshness: {default: 1h}}
+cache: {memory: 400MiB, disk: 1800MiB}
 %s`, drain, w.bucketsYAML()))
 }
 

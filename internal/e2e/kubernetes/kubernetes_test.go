@@ -162,7 +162,7 @@ func (w *world) bucketsYAML() string {
 	list := "buckets:\n"
 	for _, name := range []string{reads.Bucket, purged} {
 		list += fmt.Sprintf("  - {name: %[1]s, s3: {bucket: %[1]s, endpoint: %[2]q, credentials_file: /secrets}, "+
-			"auth: {enabled: false}}\n", name, w.s3.URL)
+			"auth: {enabled: false}, cache: {ttl: 1h}}\n", name, w.s3.URL)
 	}
 	return list
 }

@@ -47,11 +47,12 @@ func TestSessionsOfPods(t *testing.T) {
 	issuer := w.must(ctx, t, `kubectl get --raw /.well-known/openid-configuration | sed 's/.*"issuer":"\([^"]*\)".*/\1/'`)
 	writeValues(t, w, 1)
 	w.write(t, "sessions.yaml", fmt.Sprintf(`
-sessions: {enabled: true, optIn: true, issuer: %q}
+sessions: {enabled: true, issuer: %q}
 config:
   buckets:
     - name: ml
       s3: {bucket: ml, endpoint: %q, credentials_file: /secrets}
+      cache: {profile: strict}
       auth:
         enabled: true
         sessions: true

@@ -104,9 +104,7 @@ func (c *client) try(ctx context.Context, url string, x *transfer, a *attempt) (
 	if x.etag != "" {
 		request.Header.Set("If-Match", x.etag)
 	}
-	if x.asS3Client != nil {
-		x.asS3Client(request)
-	}
+	x.client.Authorize(request, signer)
 	isPinned, invoked := x.etag != "", x.object.record.Now()
 	response, err := c.http.Do(request)
 	if err != nil {
@@ -117,7 +115,7 @@ func (c *client) try(ctx context.Context, url string, x *transfer, a *attempt) (
 	if err := x.checkHeader(response, a.byteRange); err != nil {
 		return err
 	}
-	if x.asS3Client != nil && !isPinned {
+	if x.isStrong && !isPinned {
 		x.recordConfirmed(invoked, a.cache)
 	}
 	if x.method == http.MethodHead {

@@ -20,15 +20,17 @@ type bucket struct {
 	versioned bool
 	strict    bool // has the profile strict
 	unstored  bool // no node stores its objects
+	isPrivate bool // accepts only signed requests, and so need not state its freshness
 }
 
 var (
 	unversioned = bucket{name: "unversioned"}
 	buckets     = []bucket{unversioned, {name: "versioned", versioned: true}, {name: "strict", strict: true}}
 	unstored    = bucket{name: "unstored", unstored: true}
+	private     = bucket{name: "private", isPrivate: true}
 )
 
-// startNodes starts nodes with the smallest disk that is allowed, and returns their URLs.
+// startNodes starts nodes with a TTL of an hour, and returns their URLs.
 func startNodes(t *testing.T, s3 *origin, count int) []string {
 	t.Helper()
 	return urlsOf(startCluster(t, s3, count, "", ""))
@@ -37,7 +39,7 @@ func startNodes(t *testing.T, s3 *origin, count int) []string {
 // startCluster starts nodes with further keys for each bucket and for its section cache. Each key ends with a comma.
 func startCluster(t *testing.T, s3 *origin, count int, bucketKeys, cacheKeys string) []*nodes.Process {
 	t.Helper()
-	options := nodes.Options{Program: testkit.Env(t, "ROOKERY_MODEL", "test-model"), Nodes: count, DiskMiB: 512, NoLifetime: true}
+	options := optionsOf(t, count)
 	for _, b := range append(slices.Clone(buckets), unstored) {
 		cache := cacheKeys
 		if b.strict {
@@ -49,6 +51,12 @@ func startCluster(t *testing.T, s3 *origin, count int, bucketKeys, cacheKeys str
 			b.name, s3.URL, testkit.Stated(bucketKeys+" anonymous_versions: true, cache: {"+cache+"}"))
 	}
 	return nodes.Run(t, options)
+}
+
+// optionsOf returns the options of nodes with the smallest disk that is allowed, and without buckets.
+func optionsOf(t *testing.T, count int) nodes.Options {
+	t.Helper()
+	return nodes.Options{Program: testkit.Env(t, "ROOKERY_MODEL", "test-model"), Nodes: count, DiskMiB: 512}
 }
 
 func urlsOf(all []*nodes.Process) (urls []string) {

@@ -10,7 +10,8 @@
 //   - S3 answers after 10 ms, at 100 MiB/s. 1 % of the requests get SlowDown. 0.5 % each hang before the headers, hang
 //     in the body, crawl at 4 KiB/s, are cut, or are reset. After every 300 requests S3 ends all its connections.
 //   - Objects have 1 byte to 140 MiB. They are in an unversioned bucket, a versioned one, and an unversioned one with
-//     the profile strict. They are overwritten at S3 before and during reads, and no node is told.
+//     the profile strict. The first two have a TTL of an hour. Objects are overwritten at S3 before and during reads,
+//     and no node is told.
 //   - 16 readers at once send HEADs, and read whole objects and closed, open and suffix ranges. They pause, seek and
 //     leave.
 //   - A read has five attempts, each at the next node. An attempt ends if the headers or the next 64 KiB take 2 s. A
@@ -30,12 +31,16 @@
 //     MiB, at a byte that was evicted since: one of that extent, or one that S3 had sent to a node.
 //   - S3 hung or crawled, the reader gave up, and the rest of the body got 412. The same happens straight.
 //
-// # S3 clients
+// # Strong consistency
 //
-// The comparison runs once more with readers that sign their requests, or send the header of an SDK. No bucket chooses
-// a lifetime. Beside twelve readers with the reads above, four read one small object, and overwrite it at S3 before
-// every third read. The reads of each object must be linearisable with its overwrites (package history). Only the rest
-// of a broken body is exempt, because it names its version.
+// The comparison runs once more without a TTL. The readers sign their requests, send a JWT, or have no credentials. A
+// fourth bucket accepts only signatures, and states no freshness. Beside twelve readers with the reads above, four read
+// one small object, and overwrite it at S3 before every third read. The reads of each object must be linearisable with
+// its overwrites (package history). Only the rest of a broken body is exempt, because it names its version.
+//
+// In a further test, all readers contend in that way for four objects. The buckets have a replica that is two versions
+// behind, and `stale_if_error: 0s`. Beside its rare faults, the primary three times refuses, drops or ignores all
+// requests. Reads may fail, but those that succeed must be linearisable.
 //
 // # Prefetching
 //

@@ -18,10 +18,11 @@ type object struct {
 	bucket bucket
 	key    string
 	size   int64 // of the first version. Later ones are larger, so a range of the first is valid for all
-	s3     *s3test.Server
+	s3     *origin
 	record *history.Recorder
 
 	mu       sync.Mutex
+	backlog  []func() // the writes that the replica still lacks
 	versions []version
 	requests uint64      // that S3 has received
 	gets     []time.Time // when it received GETs
@@ -58,12 +59,25 @@ func (o *object) addVersion() pattern.Object {
 	}
 	invoked := o.record.Now()
 	o.s3.Put(content, meta)
+	o.replicate(content, meta)
 	o.record.Overwrite(history.Overwrite{Key: o.historyKey(), Version: n + 1, Invoked: invoked, Completed: o.record.Now()})
 	if n > 0 {
 		o.versions[n-1].replaced = time.Now()
 	}
 	o.versions = append(o.versions, version{Object: content, number: n + 1})
 	return content
+}
+
+// replicate keeps the replica, if there is one, replicaLag versions behind. The caller holds mu.
+func (o *object) replicate(content pattern.Object, meta s3test.Meta) {
+	if o.s3.replica == nil {
+		return
+	}
+	o.backlog = append(o.backlog, func() { o.s3.replica.Put(content, meta) })
+	if len(o.backlog) > replicaLag {
+		o.backlog[0]()
+		o.backlog = o.backlog[1:]
+	}
 }
 
 func (o *object) versionCount() int {

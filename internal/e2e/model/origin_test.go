@@ -27,6 +27,9 @@ type origin struct {
 	objects  sync.Map // *object by path
 	requests atomic.Int64
 	record   history.Recorder
+
+	replica *s3test.Server              // nil if there is none; set it before the first object is added
+	outage  atomic.Pointer[s3test.Stub] // the response to all requests; nil for none
 }
 
 // fault is a request that S3 did not answer well.
@@ -60,6 +63,9 @@ func startOrigin(t *testing.T, faulty bool) *origin {
 	s.Limit(bandwidth)
 	s.Choose(func(r s3test.Request) s3test.Stub {
 		_ = nodes.Pause(t.Context(), latency/2) // fails only at the end of the test
+		if outage := s.outage.Load(); outage != nil {
+			return *outage
+		}
 		var stub s3test.Stub
 		if o, ok := s.objects.Load("/" + r.Bucket + "/" + r.Key); ok && faulty && r.Method != http.MethodPut {
 			stub = s.nextStub(o.(*object), r)
@@ -72,7 +78,7 @@ func startOrigin(t *testing.T, faulty bool) *origin {
 
 // add writes the first version of an object.
 func (s *origin) add(b bucket, key string, size int64) *object {
-	o := &object{bucket: b, key: key, size: size, s3: s.Server, record: &s.record}
+	o := &object{bucket: b, key: key, size: size, s3: s, record: &s.record}
 	o.write()
 	s.objects.Store(o.path(), o)
 	return o

@@ -5,7 +5,10 @@ import (
 	"math"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"time"
+
+	kinds "rookery/internal/testkit/readers"
 )
 
 // read is one call of a client to its SDK.
@@ -16,8 +19,8 @@ type read struct {
 	byteRange string // the Range header; "" for none
 	leaveAt   int64  // the reader closes the body after so many bytes; 0 for never
 
-	// asS3Client gives a request the mark of an S3 client. It is nil for other clients.
-	asS3Client func(*http.Request)
+	client   kinds.Kind
+	isStrong bool // the name has no TTL, so the read must be linearisable
 
 	writeBefore bool   // the object is overwritten before the read
 	prepare     func() // runs before the read, unless it is nil
@@ -37,9 +40,9 @@ var sizes = []struct {
 	{1, 2}, {700, 6}, {64*kib + 1, 6}, {200 * kib, 6}, {mib, 6}, {3*mib + 5, 6}, {9 * mib, 4}, {21*mib - 1, 3}, {66 * mib, 2}, {140 * mib, 1},
 }
 
-// addObjects writes the objects of one way into a folder of each bucket.
-func addObjects(s3 *origin, folder string) (objects []*object) {
-	for _, b := range buckets {
+// addObjects writes the objects of one way into a folder of each usual bucket, and of further ones.
+func addObjects(s3 *origin, folder string, further ...bucket) (objects []*object) {
+	for _, b := range slices.Concat(buckets, further) {
 		for _, size := range sizes {
 			for i := range size.objects {
 				objects = append(objects, s3.add(b, fmt.Sprintf("%s/%d-%d", folder, size.bytes, i), size.bytes))

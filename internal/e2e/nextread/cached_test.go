@@ -31,16 +31,16 @@ func TestOnlyBytesCountAsCached(t *testing.T) {
 		}
 		heads := func() {
 			for node := range 3 * len(nodeIPs) {
-				w.read(node%len(nodeIPs), admin.HTTPClient, http.MethodHead, "chosen/k")
+				w.read(node%len(nodeIPs), admin.WithoutChecksums, http.MethodHead, "chosen/k")
 			}
 		}
 		expect("nothing", admin.StateNone)
 		heads()
 		expect("HEADs", admin.StateIncomplete)
-		w.read(0, admin.HTTPClient, http.MethodGet, "chosen/k", web.Header("Range", "bytes=0-9"))
+		w.read(0, admin.WithoutChecksums, http.MethodGet, "chosen/k", web.Header("Range", "bytes=0-9"))
 		heads()
 		expect("a range", admin.StateIncomplete)
-		w.read(0, admin.HTTPClient, http.MethodGet, "chosen/k")
+		w.read(0, admin.WithoutChecksums, http.MethodGet, "chosen/k")
 		expect("a GET", admin.StateCached)
 		w.purge(0, `{"bucket": "chosen", "key": "k"}`)
 		heads()
@@ -58,10 +58,10 @@ func TestAnObjectThatIsOnlyInMemoryIsCached(t *testing.T) {
 			name := fmt.Sprint("k", i)
 			w.s3.Put(pattern.Object{Bucket: "chosen", Key: name, Size: 200 << 10}, s3test.Meta{})
 			for range 3 {
-				w.read(0, admin.HTTPClient, http.MethodGet, "chosen/"+name)
+				w.read(0, admin.WithoutChecksums, http.MethodGet, "chosen/"+name)
 			}
 			v := w.explain(1, "chosen", name)
-			if got := w.read(1, admin.HTTPClient, http.MethodGet, "chosen/"+name).Header.Get("X-Cache"); got != "HIT" || !v.Cached {
+			if got := w.read(1, admin.WithoutChecksums, http.MethodGet, "chosen/"+name).Header.Get("X-Cache"); got != "HIT" || !v.Cached {
 				w.t.Errorf("%s: got %s after %+v, want a hit of a cached object", name, got, v)
 			}
 		}
@@ -71,7 +71,7 @@ func TestAnObjectThatIsOnlyInMemoryIsCached(t *testing.T) {
 func TestEachNodeShowsACached404(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
-		w.read(0, admin.HTTPClient, http.MethodGet, "chosen/k").RequireStatus(http.StatusNotFound)
+		w.read(0, admin.WithoutChecksums, http.MethodGet, "chosen/k").RequireStatus(http.StatusNotFound)
 		w.s3.PutText("chosen/k", "new", s3test.Meta{})
 		for node := range nodeIPs {
 			v := w.explain(node, "chosen", "k")
@@ -121,7 +121,7 @@ func (w *world) cacheAt(owner string) string {
 		name := fmt.Sprint("k", i)
 		if w.admin(0, http.MethodGet, "ring?key=chosen:"+name).RequireJSON(&ring); ring.Owner == owner {
 			w.s3.PutText("chosen/"+name, "text", s3test.Meta{})
-			w.read(0, admin.HTTPClient, http.MethodGet, "chosen/"+name).RequireStatus(http.StatusOK)
+			w.read(0, admin.WithoutChecksums, http.MethodGet, "chosen/"+name).RequireStatus(http.StatusOK)
 			return name
 		}
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	clients = []admin.ClientKind{admin.S3Client, admin.HTTPClient}
+	clients = []admin.ClientKind{admin.WithChecksums, admin.WithoutChecksums}
 	// sizes are those of an empty object, one block, several blocks in the hot set, and several chunks.
 	sizes = []int64{0, 1000, 1000, 200 << 10, 200 << 10, 1<<20 + 100<<10}
 	// controls are the values of Cache-Control at S3.
@@ -41,7 +41,7 @@ func pick[T any](random *rand.Rand, all []T) T { return all[random.IntN(len(all)
 func newSequence(w *world, seed uint64) *sequence {
 	random := rand.New(rand.NewPCG(seed, 1))
 	s := &sequence{world: w, random: random, meta: s3test.Meta{Header: http.Header{"Surrogate-Key": {"tag"}}}}
-	bucket := pick(random, []string{"unchosen", "chosen"})
+	bucket := pick(random, []string{"unchosen", "bounded", "chosen", "chosen"})
 	s.object = pattern.Object{Bucket: bucket, Key: fmt.Sprintf("%d/k", seed), Size: pick(random, sizes)}
 	s.meta.NoETag = seed%8 == 7
 	if control := pick(random, controls); control != "" {
@@ -111,6 +111,9 @@ func (s *sequence) check(client admin.ClientKind) string {
 			s.t.Errorf("%s after %q: the folder has %+v, but the explanation %+v", s.path(), s.steps, o, v)
 		}
 	}
+	if with, without := v.NextReads[0], v.NextReads[1]; with.XCache != without.XCache && with.Text == without.Text {
+		s.t.Errorf("%s after %q: got %+v, want texts that tell the predictions apart", s.path(), s.steps, v.NextReads)
+	}
 	s.s3.Forget()
 	response := s.read(node, client, http.MethodGet, s.path())
 	next := v.NextReads[slices.IndexFunc(v.NextReads, func(r admin.NextRead) bool { return r.Client == client })]
@@ -130,7 +133,7 @@ func TestTheNextReadIsAsPredicted(t *testing.T) {
 	t.Parallel()
 	inWorld(t, func(w *world) {
 		seen := map[string]int{}
-		for seed := range uint64(60) {
+		for seed := range uint64(100) {
 			s := newSequence(w, seed)
 			for range 8 {
 				for range s.random.IntN(4) {

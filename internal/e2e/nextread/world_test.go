@@ -23,7 +23,7 @@ func TestMain(m *testing.M) { inproc.Main(m) }
 
 var nodeIPs = []string{"10.0.0.1", "10.0.0.2", "10.0.0.3"}
 
-// nodeFile has a bucket without a chosen lifetime. The bucket "chosen" has one, and stands behind "*".
+// nodeFile has a bucket without a TTL, and one with the key ttl. The bucket "chosen" has a default, and stands behind "*".
 const nodeFile = `
 node: {name: rook-%[1]d, data_dir: %[3]q}
 server: {address: %[2]s, port: 8080, drain: 0s}
@@ -35,6 +35,12 @@ buckets:
     s3: {bucket: unchosen, region: us-east-1, endpoint: %[6]q, anonymous: true}
     auth: {enabled: false}
     anonymous_lists: true
+    cache: {ttl: 0s}
+  - name: bounded
+    s3: {bucket: bounded, region: us-east-1, endpoint: %[6]q, anonymous: true}
+    auth: {enabled: false}
+    anonymous_lists: true
+    cache: {ttl: 10s}
   - name: "*"
     s3: {region: us-east-1, endpoint: %[6]q, access_key: node, secret_key: secret}
     auth: {enabled: false}
@@ -58,7 +64,7 @@ func inWorld(t *testing.T, story func(w *world)) {
 		w := &world{t: t, network: inproc.NewNetwork()}
 		w.s3 = s3test.ServeBehind(w.network.Boot("10.0.0.100").Listen(":80"), delayed)
 		t.Cleanup(w.s3.Close)
-		for _, bucket := range []string{"unchosen", "chosen"} {
+		for _, bucket := range []string{"unchosen", "bounded", "chosen"} {
 			w.s3.PutText(bucket+"/other/k", "creates the bucket", s3test.Meta{})
 		}
 		transport := &http.Transport{DialContext: w.network.Boot("10.0.1.1").Dial}
@@ -94,8 +100,8 @@ func delayed(s3 http.Handler) http.Handler {
 // read sends a client's request for BUCKET/NAME to a node, and lets the work that it has started end.
 func (w *world) read(node int, client admin.ClientKind, method, path string, options ...web.Option) web.Response {
 	w.t.Helper()
-	if client == admin.S3Client {
-		options = append(options, web.Header("Amz-Sdk-Invocation-Id", "1", "X-Amz-Checksum-Mode", "ENABLED"))
+	if client == admin.WithChecksums {
+		options = append(options, web.Header("X-Amz-Checksum-Mode", "ENABLED"))
 	}
 	defer time.Sleep(101 * time.Millisecond)
 	return w.client.Do(method, "http://"+nodeIPs[node]+":8080/"+path, options...)

@@ -49,15 +49,15 @@ var knownDifferences = []difference{
 	},
 	{row: "conditions", stores: "Garage", deviation: deviation{parts: "code"}, reason: "Garage's 412 has no error document"},
 	{
-		row: "attributes in two lines", stores: "Ceph", deviation: deviation{store: "403", nodes: "502"},
+		row: "attributes in two lines", stores: "Ceph", deviation: deviation{store: "403", nodes: "501"},
 		reason: "Ceph checks the signature with one line of a header; it ignores ?attributes, and nodes refuse the object",
 	},
 	{
-		row: "attributes in two lines", stores: "Garage", deviation: deviation{store: "403", nodes: "502"},
+		row: "attributes in two lines", stores: "Garage", deviation: deviation{store: "403", nodes: "501"},
 		reason: "Garage checks the signature with one line of a header, and lacks GetObjectAttributes",
 	},
 	{
-		row: "attributes in two lines", stores: "Swift rclone", deviation: deviation{nodes: "502"},
+		row: "attributes in two lines", stores: "Swift rclone", deviation: deviation{nodes: "501"},
 		reason: "the store ignores ?attributes, and nodes refuse the object that it sends instead",
 	},
 	{

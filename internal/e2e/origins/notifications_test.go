@@ -61,7 +61,8 @@ func TestRealCephNotifications(t *testing.T) {
 func initNode(t *testing.T, program string, env []string, args ...string) (*nodes.Process, string) {
 	dir := t.TempDir()
 	setup := exec.Command(program, append([]string{
-		"init", "--public", "--dir", dir, "--data-dir", t.TempDir(), "--memory", "64MiB", "--disk", "512MiB",
+		"init", "--public", "--ttl", "1h", "--dir", dir, "--data-dir", t.TempDir(),
+		"--memory", "64MiB", "--disk", "512MiB",
 	}, args...)...)
 	setup.Env = env
 	if out, err := setup.CombinedOutput(); err != nil {
@@ -82,7 +83,7 @@ func initNode(t *testing.T, program string, env []string, args ...string) (*node
 
 // followRecipe runs the manual's commands with Debian's aws-cli.
 func followRecipe(t *testing.T, env []string) {
-	page, err := manual.Read("../../../docs/reference/origins.md")
+	page, err := manual.Read("../../../docs/guide/stores.md")
 	testkit.Must(t, err)
 	section, err := page.Section("Notifications of Ceph")
 	testkit.Must(t, err)

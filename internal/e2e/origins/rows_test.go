@@ -141,7 +141,6 @@ var rows = []row{
 	{name: "unchanged object", bucket: strict, want: "200 200 200 200 200", play: func(c *client) {
 		holds(70_000)(c)
 		c.do("GET", "a")
-		c.do("GET", "a") // a node's first 304 from SeaweedFS also costs a HEAD
 		for range 3 {
 			c.revalidates("a")
 		}
@@ -159,7 +158,6 @@ var rows = []row{
 	{name: "changed headers", bucket: strict, want: "200 200 200", play: func(c *client) {
 		holds(1000)(c)
 		old := c.do("GET", "a").Field("Last-Modified")
-		c.do("GET", "a") // shows the owner whether the store's 304 has a date
 		patiently.Until(c.t, "the object has a later date", func() bool {
 			c.atStore("PUT", "a", content(0, 1000), web.Header("Content-Type", "text/html", "X-Amz-Meta-Colour", "red"))
 			return c.atStore("HEAD", "a").Field("Last-Modified") != old

@@ -87,6 +87,8 @@ type noClaims struct{ writes.Register }
 
 func (noClaims) Claims() map[string]uint64 { return nil }
 
+func (noClaims) Settle(context.Context) error { return nil }
+
 // hasClaims is true under the real council.
 func (w *world) hasClaims() bool {
 	_, isModel := w.council.(*model)

@@ -72,7 +72,7 @@ func start(t *testing.T) *world {
 		nodes.ServeObject(answer, r, fmt.Sprint("v", version), strings.NewReader(fmt.Sprint("v", version)))
 		w.sent.Store(version)
 	}))
-	w.buckets = fmt.Sprintf("  - {name: b, s3: {bucket: acme, endpoint: %q, anonymous: true}}\n", s3.URL)
+	w.buckets = fmt.Sprintf("  - {name: b, s3: {bucket: acme, endpoint: %q, anonymous: true}, auth: {enabled: false}}\n", s3.URL)
 	all := nodes.Run(t, nodes.Options{Program: os.Args[0], Nodes: 2, Buckets: w.buckets, Cluster: "founder: rook-0"})
 	w.leader, w.follower = all[0], all[1]
 	return w

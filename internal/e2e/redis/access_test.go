@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// user has the rights in docs/features/tiers.md. asUser are its keys in cache.redis.
+	// user has the rights in docs/features/redis.md. asUser are its keys in cache.redis.
 	user   = "user rookery on >first ~rookery:* +getrange +set +select +role +cluster|slots +asking +info"
 	asUser = "username: rookery, password: first"
 )

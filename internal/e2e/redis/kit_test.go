@@ -57,7 +57,7 @@ func urlOf(s *server) string { return fmt.Sprintf("url: %q", "redis://"+s.addres
 
 func (c *cluster) buckets(keys string) string {
 	return fmt.Sprintf("  - {name: b, s3: {bucket: b, region: us-east-1, endpoint: %q, anonymous: true, path_style: true}, %s}\n",
-		c.s3.URL, keys)
+		c.s3.URL, testkit.Stated(keys))
 }
 
 func (c *cluster) startNodes() {

@@ -4,7 +4,7 @@
 //
 // It uses no sockets. The real code of ring, cluster and memberlist runs over a network in memory, with a fake
 // clock (testing/synctest). The package therefore has only tests. Every test run simulates a small cluster; `make
-// bench-scale` prints the tables of docs/dev/figures.md, "Scale".
+// bench-scale` prints the tables of docs/dev/benchmarks.md, "Many nodes".
 //
 // Only three or four nodes are ready, because the number of owners does not affect gossip.
 package scale

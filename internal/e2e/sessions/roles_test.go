@@ -313,7 +313,7 @@ func TestASessionCountsAsItsKeyAndShowsItsName(t *testing.T) {
 	n.Get("/ml?list-type=2&prefix=ann/", s.Sign).StatusIs(200).BodyContains("ann/a")
 	n.Get("/ml/ann/a", catalog.Sign).StatusIs(429).BodyContains("SlowDown")
 	testkit.Until(t, "the logs have the key and the session's name", func() bool {
-		audit, _ := os.ReadFile(filepath.Join(n.Dir, "audit")) // it may not exist yet
+		audit, _ := os.ReadFile(filepath.Join(n.Dir, "audit.denied")) // it may not exist yet
 		return strings.Contains(string(audit), `"subject":"catalog","session":"engine","reason":"session_policy"`) &&
 			strings.Contains(n.Log.String(), `"client":"catalog","session":"engine"`)
 	})

@@ -150,7 +150,8 @@ func TestTokensAndSecretsReachNoLog(t *testing.T) {
 		n.Do(http.MethodPut, "/ml/ann/new", web.Body("text"), sign).StatusIs(200)
 	}
 	testkit.Must(t, n.Node.Close(t.Context()))
-	audit := testkit.ReadFile(t, filepath.Join(n.Dir, "audit"))
+	path := filepath.Join(n.Dir, "audit")
+	audit := append(testkit.ReadFile(t, path), testkit.ReadFile(t, path+".denied")...)
 	atS3 := ""
 	for _, r := range n.S3.Requests() {
 		atS3 += fmt.Sprintln(r.Target, r.Header)

@@ -1,9 +1,11 @@
 package sessions
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"rookery/internal/lib/pattern"
 	"rookery/internal/testkit/s3test"
@@ -63,8 +65,8 @@ func TestAnonymousClientsGetNoVersions(t *testing.T) {
 
 func TestVersionsNeedCredentialsOfTheirOwnBucket(t *testing.T) {
 	n := startVersioned(t, versioned)
-	open := "  - {name: open, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.S3.URL + "}}"
-	n.reload(settings{keys: oldKey, bucket: versioned, more: open})
+	open := "  - {name: open, s3: {bucket: ml, region: us-east-1, anonymous: true, endpoint: " + n.S3.URL + "}, auth: {enabled: false}}"
+	n.reload(settings{keys: oldKey, bucket: versioned + ", token_versions: true", more: open})
 	ann := n.session("ann")
 	n.Get("/ml/doc?versionId=null", ann.Sign).StatusIs(200).BodyContains("version null")
 	n.Get("/ml/doc?versionId=null", web.AddHeader("Authorization", "Bearer "+token(t, "ann"))).StatusIs(200).BodyContains("version null")
@@ -87,4 +89,97 @@ func TestAnonymousClientsMayNameTheCurrentVersion(t *testing.T) {
 	n.Get("/ml/doc?versionId=v3").StatusIs(200).BodyIs("new")
 	n.S3.Delete("ml", "doc")
 	n.Get("/ml/doc?versionId=v3").StatusIs(403)
+}
+
+// ofUsers gives every token and the key of the catalog all rights.
+var ofUsers = `auth: {enabled: true, sessions: true,
+      jwt: {enabled: true, write_claims: [{claim: sub, operator: exists}], delete_claims: [{claim: sub, operator: exists}]},
+      sigv4: {keys: [{access_key: catalog, secret_key: ` + catalog.Secret + `, actions: [read, list]}]}},
+      passthrough: all, writes: true, video: {enabled: true}, images: {enabled: true, allow: any}`
+
+func TestTokensMayNameTheCurrentVersionWhateverIsCached(t *testing.T) {
+	n := startVersioned(t, ofUsers+", cache: {ttl: 1h}")
+	ann := web.Bearer(token(t, "ann"))
+	put := func(name, id string) {
+		text := "version " + id
+		o := pattern.Object{Bucket: "ml", Key: name, Version: cmp.Or(id, "null"), Size: int64(len(text))}
+		n.S3.Put(o, s3test.Meta{VersionID: id, Text: text})
+	}
+	copyOf := func(source string) web.Option { return web.Header("X-Amz-Copy-Source", source) }
+
+	put("unversioned", "")
+	n.Get("/ml/unversioned?versionId=null", ann).StatusIs(200).BodyIs("version ")
+	n.Do(http.MethodPut, "/ml/copy", copyOf("/ml/unversioned?versionId=null"), ann).StatusIs(200)
+	n.Get("/ml/unversioned?versionId=v1", ann).StatusIs(403)
+
+	for _, name := range []string{"read", "copied"} {
+		put(name, "v1")
+		n.Get("/ml/"+name, ann).StatusIs(200).BodyIs("version v1")
+		put(name, "v2")
+	}
+	n.Get("/ml/read?versionId=v2", ann).StatusIs(200).BodyIs("version v2")
+	n.Get("/ml/read?versionId=v1", ann).StatusIs(403)
+	n.Get("/ml/read?versionId=null", ann).StatusIs(403)
+	n.Do(http.MethodPut, "/ml/copy", copyOf("/ml/copied?versionId=v2"), ann).StatusIs(200)
+
+	n.Get("/ml/created", ann).StatusIs(404)
+	put("created", "v1")
+	n.Get("/ml/created?versionId=v1", ann).StatusIs(200).BodyIs("version v1")
+
+	n.S3.Forget()
+	began := time.Now()
+	for range 20 {
+		n.Get("/ml/read?versionId=v1", ann).StatusIs(403)
+	}
+	if got, most := len(n.S3.Requests()), 1+int(time.Since(began).Seconds()); got > most {
+		t.Errorf("S3 got %d requests for refused versions, want at most %d", got, most)
+	}
+}
+
+func TestTokensGetOldVersionsOnlyWithTokenVersions(t *testing.T) {
+	n := startVersioned(t, ofUsers)
+	copyOf := func(source string) web.Option { return web.Header("X-Amz-Copy-Source", source) }
+	deletes := web.Body("<Delete><Object><Key>doc</Key><VersionId>v2</VersionId></Object></Delete>")
+	session := n.session("ann")
+	clients := []web.Option{web.Bearer(token(t, "ann")), session.Sign, presigned(session)}
+	for _, client := range clients {
+		n.S3.Forget()
+		for _, request := range []string{
+			"GET /doc?versionId=null", "HEAD /doc?versionId=null", "GET /doc?partNumber=1&versionId=null",
+			"GET /doc?tagging&versionId=null", "GET /doc?attributes&versionId=null", "GET /doc?acl&versionId=null",
+			"GET /doc?w=10&versionId=null", "GET /doc?info&versionId=null", "GET /doc?hls&versionId=null",
+			"GET /gone?versionId=v2", "GET ?versions", "GET ?versions&prefix=doc",
+			"DELETE /doc?versionId=null", "DELETE /doc?versionId=v2", // which would make the old version the current one
+		} {
+			method, target, _ := strings.Cut(request, " ")
+			n.Do(method, "/ml"+target, client).StatusIs(403)
+		}
+		n.Get("/ml/doc?versionId=null", client).BodyContains("token_versions: true")
+		n.Do(http.MethodPut, "/ml/copy", copyOf("/ml/doc?versionId=null"), client).StatusIs(403)
+		n.Do(http.MethodPut, "/ml/copy?uploadId=u&partNumber=1", copyOf("/ml/doc?versionId=null"), client).StatusIs(403)
+		n.Do(http.MethodPost, "/ml?delete", deletes, client).StatusIs(403)
+		for _, got := range n.S3.Requests() {
+			if got.Method != http.MethodHead && got.Method != http.MethodGet || strings.Contains(got.Target, "?") {
+				t.Errorf("S3 got %s %s, want only reads of current objects", got.Method, got.Target)
+			}
+		}
+		for _, query := range []string{"", "?versionId=v2", "?tagging", "?tagging&versionId=v2"} {
+			n.Get("/ml/doc"+query, client).StatusIs(200)
+		}
+		n.Do(http.MethodPut, "/ml/copy", copyOf("/ml/doc?versionId=v2"), client).StatusIs(200)
+	}
+
+	withVersions := n.assume(catalog, policyOf(allow("GetObjectVersion", "ml/*")))
+	without := n.assume(catalog, policyOf(allow("GetObject", "ml/*")))
+	for _, client := range []web.Option{catalog.Sign, presigned(catalog), withVersions.Sign} {
+		n.Get("/ml/doc?versionId=null", client).StatusIs(200).BodyIs("version null")
+	}
+	n.Get("/ml/doc?versionId=null", without.Sign).StatusIs(403)
+
+	for _, line := range []string{"token_versions: true", "anonymous_versions: true"} {
+		n.reload(settings{keys: oldKey, bucket: ofUsers + ", " + line})
+		for _, client := range clients {
+			n.Get("/ml/doc?versionId=null", client).StatusIs(200).BodyIs("version null")
+		}
+	}
 }

@@ -16,6 +16,7 @@ import (
 	"rookery/internal/run/pools"
 	"rookery/internal/serve"
 	"rookery/internal/testkit/gatewaytest"
+	"rookery/internal/testkit/readers"
 	"rookery/internal/testkit/sigtest"
 	"rookery/internal/writes"
 	"rookery/internal/writes/writethrough"
@@ -27,10 +28,10 @@ const plain, versioned = "plain", "versioned"
 
 var signer = sigtest.Signer{AccessKey: "AKSIMULATION", Secret: "the secret of the simulation's clients"}
 
-// newConfig returns the configuration of the buckets, which chooses no lifetime if that is 0. Timeouts, retries and
-// limits have the product's defaults.
+// newConfig returns the configuration of the buckets, which have no TTL if lifetime is 0. Timeouts, retries and limits
+// have the product's defaults.
 func newConfig(lifetime time.Duration) (*config.Config, error) {
-	text, cache := "node: {name: sim, data_dir: /cache}\nbuckets:\n", ""
+	text, cache := "node: {name: sim, data_dir: /cache}\nbuckets:\n", "ttl: 0s"
 	if lifetime > 0 {
 		cache = fmt.Sprintf("freshness: {default: %v}", lifetime)
 	}
@@ -44,7 +45,8 @@ func newConfig(lifetime time.Duration) (*config.Config, error) {
       enabled: true
       public: true
       sigv4: {keys: [{access_key: %[3]s, secret_key: %[4]q, actions: [read, list, write]}]}
-`, name, cache, signer.AccessKey, signer.Secret)
+      jwt: %[5]s
+`, name, cache, signer.AccessKey, signer.Secret, readers.JWTKeys)
 	}
 	cfg, _, err := config.Parse("sim.yaml", []byte(text), func(string) (string, bool) { return "", false })
 	return cfg, err
@@ -128,8 +130,10 @@ func (p *process) openGateway() error {
 	}
 	policy := serve.Policy{NoAccessLog: true, AnswerWithin: cfg.Server.RequestTimeout}
 	for _, name := range []string{plain, versioned} {
+		b := cfg.Bucket(name)
 		policy.Routes = append(policy.Routes, serve.Route{
-			Bucket: name, Guard: guards.Bucket(name).Guard, Writes: true, LacksLifetime: cfg.Bucket(name).LacksLifetime,
+			Bucket: name, Guard: guards.Bucket(name).Guard, Writes: true,
+			Freshness: b.Freshness, HasStrongNames: b.Freshness.IsStronglyConsistent(),
 		})
 	}
 	p.core, err = gatewaytest.NewCore(gatewaytest.Options{

@@ -27,23 +27,23 @@
 // A third of the schedules have seven nodes, with weights, and with some that own nothing. All of them read the same
 // bytes at once, so that they form trees (trees_test.go).
 //
-// Independently, a third of the seeds choose no lifetime. Four reads in five are then signed, as by S3 clients.
+// Independently, a third of the seeds have no TTL. Reads then come in turn with a signature, a JWT or neither.
 // Objects are also overwritten and deleted at S3 between reads, and while a response of S3 is on its way.
 // TestConfirmedSeeds runs 12 of these seeds in every test run.
 //
 // # Checks
 //
-//   - Without a chosen lifetime, the signed reads of each object are linearisable with its changes, in any weather.
+//   - Without a TTL, all reads of each object are linearisable with its changes, in any weather.
 //   - The status, length, range and every byte of a response are those of the version that its ETag names.
 //   - No response is older than a purge or a write before it (package history). Unless the weather is stormy, none is
 //     older than a list either.
-//   - No response is older than the lifetime of objects, unless it is marked as stale, which a part never is. Bytes
+//   - No response is older than the TTL, unless it is marked as stale, which a part never is. Bytes
 //     from before a purge are not served after it, even under the same ETag. A hit needs no GET (sources_test.go).
 //   - Without faults, no request fails, and no client waits 2 s for the headers or the next bytes. With faults, a read
 //     may get a 5xx, and waits less than two minutes. After the faults, each node has a lease and serves each object.
 //     A read may always get a 503 if three versions in a row are replaced before its first byte.
 //   - A body is cut only if its node ends, or for a reason of the manual (rules_test.go).
-//   - In still weather, no block is fetched twice, except for a reason of docs/dev/limits.md (fetches_test.go).
+//   - In still weather, no block is fetched twice, except for a reason that package version lists (fetches_test.go).
 //   - The gauges of memory and slots return to zero. Chunks that could not be stored may stay for ten minutes.
 //   - No goroutine is left after the nodes have closed. In still weather, one closes while a reader pauses.
 //   - Fetches take only the steps of their diagrams. A long run must reach every state and transition (states_test.go).

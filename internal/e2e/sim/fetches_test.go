@@ -95,7 +95,7 @@ func (w *world) checkPair(a, b *get) {
 		from, to-1, b.from, b.to-1, b.sent.Sub(w.log.began), a.from, a.to-1, a.sent.Sub(w.log.began))
 }
 
-// whyTwice returns the rule of docs/dev/limits.md by which a fetches the bytes [from, to) of b again, or "".
+// whyTwice returns the rule of package version's comment by which a fetches the bytes [from, to) of b again, or "".
 func (w *world) whyTwice(a, b *get, from, to int64) string {
 	switch {
 	case a.file.size <= store.HotMax && (a.isColdPart() || b.isColdPart()):

@@ -29,7 +29,7 @@ type plan struct {
 	nodes, clients, steps            int
 	weights                          []float64 // of the nodes and the spare; nil if all are 1
 	diskBytes, hotBytes, flightBytes int64
-	lifetime                         time.Duration // of cached objects; 0 if the configuration chooses none
+	lifetime                         time.Duration // the TTL; 0 for none
 	think                            time.Duration // a client's longest pause between two steps
 	s3Takes                          time.Duration // S3's longest time to the headers
 	diskTakes                        time.Duration // for each read and write of a segment
@@ -81,14 +81,14 @@ func newPlan(seed uint64) plan {
 }
 
 const (
-	// seedsOfAKind is the number of consecutive seeds that choose a lifetime, or none. They have each weather with and
+	// seedsOfAKind is the number of consecutive seeds that have a TTL, or none. They have each weather with and
 	// without a fleet.
 	seedsOfAKind = 24
-	// firstConfirmed is the first seed without a chosen lifetime. A third of all seeds have none.
+	// firstConfirmed is the first seed without a TTL. A third of all seeds have none.
 	firstConfirmed = 2 * seedsOfAKind
 )
 
-// isConfirmed reports whether S3 must confirm the reads of S3 clients.
+// isConfirmed reports whether each read must be revalidated.
 func (p plan) isConfirmed() bool { return p.lifetime == 0 }
 
 // firstFleet is the first seed with enough nodes for trees. From there on, a third of the seeds have as many.

@@ -13,6 +13,7 @@ import (
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/testkit/history"
+	"rookery/internal/testkit/readers"
 )
 
 // form is the form of a Range header.
@@ -97,7 +98,7 @@ type transfer struct {
 	use      *use
 	// lostBefore is the result of lostRecords when the read began.
 	lostBefore uint64
-	isSigned   bool // the read is that of an S3 client
+	client     readers.Kind
 
 	version  version
 	first    int64 // the offset of the body in the object
@@ -107,8 +108,8 @@ type transfer struct {
 
 func (x *transfer) String() string {
 	text := fmt.Sprintf("%s %s %s at %s", x.method, x.file.key.Name, x.rangeField(), x.Name)
-	if x.isSigned {
-		return "signed " + text
+	if x.client != readers.Anonymous {
+		return fmt.Sprint(text, " ", x.client)
 	}
 	return text
 }
@@ -121,9 +122,6 @@ func (w *world) patience() time.Duration {
 	return 2 * time.Minute
 }
 
-// unsignedEvery says which reads are those of a browser, if no lifetime is chosen. Otherwise all are.
-const unsignedEvery = 5
-
 // read sends a read to a node, which may be nil, and checks the response.
 func (w *world) read(p *process, plan read) {
 	if !p.enter() {
@@ -134,7 +132,9 @@ func (w *world) read(p *process, plan read) {
 	defer cancel(nil)
 	x := &transfer{read: plan, process: p, ctx: ctx, use: plan.file.beginUse(), lostBefore: w.lostRecords()}
 	defer x.use.end()
-	x.isSigned = w.plan.isConfirmed() && w.reads.Add(1)%unsignedEvery != 0
+	if w.plan.isConfirmed() {
+		x.client = readers.Nth(int(w.reads.Add(1)))
+	}
 	x.watchdog = time.AfterFunc(w.patience(), func() {
 		w.fail(x.file, "%v has waited %v after %d bytes, want progress or an error", x, w.patience(), x.received)
 		cancel(errTooSlow)
@@ -155,10 +155,11 @@ func (x *transfer) exchange() (outcome string) {
 	if x.form != whole {
 		request.Header.Set("Range", x.rangeField())
 	}
-	if x.isSigned {
-		signer.Sign(request)
+	x.client.Authorize(request, signer)
+	get := history.Get{
+		Key: x.file.key, Node: x.Name, Route: []string{x.Name}, Invoked: w.record.Now(),
+		IsConfirmed: w.plan.isConfirmed(),
 	}
-	get := history.Get{Key: x.file.key, Node: x.Name, Route: []string{x.Name}, IsConfirmed: x.isSigned, Invoked: w.record.Now()}
 	answer, header := x.serve(x.ctx, request)
 	x.watchdog.Reset(w.patience())
 	if answer.Status >= http.StatusMultipleChoices {

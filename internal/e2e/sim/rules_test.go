@@ -78,7 +78,7 @@ func (x *transfer) checkCut(err error) (outcome string) {
 	return "cut, because " + reason
 }
 
-// whyVersionIsGone returns the exception of docs/reference/consistency.md that lets a body outlive its version, or "".
+// whyVersionIsGone returns the exception of docs/guide/freshness.md that lets a body outlive its version, or "".
 func (x *transfer) whyVersionIsGone() string {
 	_, replaced, _ := x.file.find(x.version.etag)
 	switch {
@@ -106,7 +106,7 @@ func (w *world) lostRecords() (count uint64) {
 	return count
 }
 
-// mayHaveStalled reports whether S3 can have sent nearly nothing for as long as docs/reference/s3-failures.md requires for a cut.
+// mayHaveStalled reports whether S3 can have sent nearly nothing for as long as docs/guide/operations.md requires for a cut.
 func (x *transfer) mayHaveStalled() bool {
 	x.file.mu.Lock()
 	defer x.file.mu.Unlock()

@@ -49,7 +49,7 @@ func (w *world) readAll(p *process, files ...*file) (longest time.Duration) {
 // served returns how many GETs have had their whole body.
 func (w *world) served() int {
 	counts := w.log.counted()
-	return counts["read: GET HIT"] + counts["read: GET MISS"]
+	return counts["read: GET HIT"] + counts["read: GET MISS"] + counts["read: GET REVALIDATED"]
 }
 
 func requestsFor(files []*file) (count int) {

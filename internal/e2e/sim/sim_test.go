@@ -38,7 +38,7 @@ func TestFixedSeeds(t *testing.T) {
 	t.Logf("what happened:\n%v", total)
 }
 
-// TestConfirmedSeeds is like TestFixedSeeds for buckets without a chosen lifetime.
+// TestConfirmedSeeds is like TestFixedSeeds for buckets without a TTL.
 func TestConfirmedSeeds(t *testing.T) {
 	total := tally{}
 	for n := range min(fixedSeeds, seedsOfAKind/2) {

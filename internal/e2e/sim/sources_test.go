@@ -30,7 +30,7 @@ func (x *transfer) checkAge(cache string) {
 	_, replaced, _ := x.file.find(x.version.etag)
 	from, to := x.interval(x.version.Size)
 	switch age := x.use.began.Sub(replaced); {
-	case w.plan.weather != changing || w.plan.isConfirmed(): // no schedule lasts the hour of other clients
+	case w.plan.weather != changing || w.plan.isConfirmed(): // the history checks reads without a TTL
 	case cache == "STALE" && to-from < x.version.Size:
 		w.fail(x.file, "%v got a stale part although S3 is healthy, want a confirmed one", x)
 	case cache != "STALE" && !replaced.IsZero() && age > w.plan.lifetime+inFlight:

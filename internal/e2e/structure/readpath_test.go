@@ -24,7 +24,7 @@ const (
 )
 
 // fetches are the shared requests of the read path. Only their own methods may assign their fields.
-var fetches = []string{"node.infoFetch", "node/flight.ChunkFetch", "node/internal/lists.queryFetch"}
+var fetches = []string{"node/version.fetch", "node/flight.ChunkFetch", "node/internal/lists.queryFetch"}
 
 func TestOnlyAFetchAssignsItsFields(t *testing.T) {
 	all := readPackages(t, os.DirFS(root), readPath)

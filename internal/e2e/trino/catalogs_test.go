@@ -77,7 +77,7 @@ func identifier(name string) string { return strings.ReplaceAll(name, "-", "_") 
 
 // catalogs returns the properties of all catalogs, by their names.
 func catalogs(t *testing.T, straight, through endpoint) map[string]string {
-	page, err := manual.Read("../../../docs/reference/trino.md")
+	page, err := manual.Read("../../../docs/guide/clients.md")
 	testkit.Must(t, err)
 	metastores := t.TempDir()
 	all := map[string]string{"tpch": "connector.name=tpch\n"}

@@ -2,7 +2,7 @@
 //
 // One Trino server has a catalog for each table format (Iceberg, Delta, Hive), each of its two file systems for S3, and
 // each endpoint. The catalogs of a format share their tables, and take the file system's settings from
-// docs/reference/trino.md. Each test has a bucket of its own with the profile lakehouse, and a meter in front of MinIO
+// docs/guide/clients.md. Each test has a bucket of its own with the profile lakehouse, and a meter in front of MinIO
 // records the bills.
 //
 //   - writes: the same statements give the same rows at both endpoints, and each endpoint reads what the other wrote.

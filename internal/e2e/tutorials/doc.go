@@ -4,6 +4,6 @@
 // /var/lib and /usr/local with the package's files. AWS's host names lead to an S3 in the test, and a script stands
 // in for systemctl. It runs the unit's command with the unit's variables, as root.
 //
-// For the pilot's tutorial, those names lead to a real MinIO, which checks keys and policies.
-// SIGSTOP makes its node hang.
+// The tutorial is also followed with a real MinIO, which checks keys and policies. For the pilot, AWS's names lead to
+// that MinIO, and SIGSTOP makes the node hang.
 package tutorials

@@ -100,7 +100,7 @@ func TestPilot(t *testing.T) {
 
 	next() // the job, three times
 	if got := p.downloads.Load(); got != 4 {
-		t.Errorf("MinIO got %d GETs, want 4: two objects, for the straight run and the first one through the node", got)
+		t.Errorf("MinIO got %d GETs, want 4: two objects, for the direct run and the first one through the node", got)
 	}
 	if bill := p.must("rookery savings"); !strings.Contains(bill, "S3 ALONE") || !strings.Contains(bill, "PAID") {
 		t.Errorf("the bill is %q, want the columns that the tutorial compares", bill)
@@ -109,7 +109,7 @@ func TestPilot(t *testing.T) {
 	p.must("systemctl kill --signal STOP rookery")
 	p.expect("while the node hangs", "--cli-read-timeout 1 "+read+throughNode, "Read timeout")
 	next() // the way back
-	p.must("diff -r straight fallback")
+	p.must("diff -r direct fallback")
 	next() // kill and restart
 
 	p.expect("after the restart", read+throughNode, "first")

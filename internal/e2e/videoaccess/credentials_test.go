@@ -99,7 +99,7 @@ func TestSignaturesInAPlaylistGrantNoMoreThanItsOwn(t *testing.T) {
 }
 
 func TestEachClientGetsOnlyItsOwnToken(t *testing.T) {
-	w := start(t, inproc.Bucket("films", video, privateAuth))
+	w := start(t, inproc.Bucket("films", video, privateAuth, "trust_public: true"))
 	w.put("films/a.mp4", film, s3test.Meta{Header: http.Header{"Cache-Control": {"public, max-age=600"}}})
 	ann, bob := token("ann"), token("bob")
 	w.Get("/films/a.mp4?hls").RequireStatus(403)

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,6 +52,29 @@ func TestTheFirstFile(t *testing.T) {
 	s.want("GET", "/metrics", "", 200, `http_requests_by_bucket_total{bucket="site"}`)
 	s.want("POST", "/admin/reload", "Authorization: Bearer "+token(), 403, "no token is configured")
 	testkit.Must(t, s.Terminate(t.Context()))
+}
+
+// A TTL of 0 turns the cache off, whatever an object's headers say. A replica still answers for a failed primary.
+func TestUncachedBuckets(t *testing.T) {
+	s3 := newS3(t, "text")
+	year := s3test.Meta{Header: http.Header{"Cache-Control": {"max-age=31536000"}}}
+	testbed := newTestbed(t, s3.URL, "")
+	testbed.keepsBuckets = true
+	for _, name := range []string{"a/o", "b/o", "c/o"} {
+		s3.PutText(name, "old", year)
+	}
+	s3.PutText("d/only", "of the replica", year)
+	s := start(t, testbed, "../../config/testdata/old/uncached.yaml")
+	for _, text := range []string{"old", "new"} {
+		s.want("GET", "/inherits/o", "", 200, text)
+		s.want("GET", "/replicated/o", "", 200, text)
+		s.want("GET", "/cached/o", "", 200, "old")
+		for _, name := range []string{"a/o", "b/o", "c/o"} {
+			s3.PutText(name, "new", year)
+		}
+	}
+	s3.Script("c", "only", slices.Repeat([]s3test.Stub{{Status: http.StatusInternalServerError}}, 10)...)
+	s.want("GET", "/replicated/only", "", 200, "of the replica")
 }
 
 func TestTokens(t *testing.T) {

@@ -100,3 +100,9 @@ func (load Loader[V]) recovering(ctx context.Context) (_ Entry[V], err error) {
 	}()
 	return load(ctx)
 }
+
+// as returns a value that a library has kept untyped. It returns the zero value for nil.
+func as[V any](untyped any) V {
+	value, _ := untyped.(V)
+	return value
+}

@@ -11,8 +11,51 @@
 //     objects that are read again up to 20.
 //   - While the misses belong to a loop (package loops), the cache keeps what it has, and evicts the newest segment.
 //
-// Time is a count of requests, so a quiet night evicts nothing. docs/dev/eviction.md has the figures, and the reasons
-// for the rules.
+// Time is a count of requests, so a quiet night evicts nothing.
+// A point is a percentage point of the hit ratio.
+//
+// # What counts as a read
+//
+// The policy records only whether a chunk was read, and not how often. It forgets these reads when it renews the
+// chunk's segment. Three kinds of read count less, or not at all:
+//
+//   - The read that caused the fetch does not count.
+//   - A read of a chunk on probation does not count if it comes too soon. Clients must first request 1/32 of the disk's
+//     size after the last write to the chunk's segment. Earlier reads come from a herd, or from one reader of small
+//     ranges, so they do not show that the chunk is popular.
+//   - A hit in memory gets the object copied when its segment is evicted, but does not help to renew that segment.
+//
+// # Public traces
+//
+// With 512 MiB of disk and objects of 256 KiB, a real node comes within one point of the best simulated policy (FIFO,
+// LRU, SIEVE, S3-FIFO, ARC or W-TinyLFU). It saves:
+//
+//   - 58.3 % of the requests in a sample with half of the objects of web07 (headissue GmbH, Jens Wilke, CC BY 4.0).
+//   - 67.8 % of 45,000 requests in a sample with a quarter of the objects of P6 (Megiddo and Modha, FAST 2003).
+//
+// The policy's constants were tuned in a model of a disk with 30 segments. The model ran the loads of make bench-ratio,
+// and 25 samples of public traces with two disk sizes each.
+//
+// # Where the policy loses
+//
+// The simpler alternative is to evict the segment with the lowest read rate. The two were compared on samples of 19
+// public traces, with a disk that holds a tenth or a third of their objects. The policy is 1.0 points better on
+// average, but loses in two cases:
+//
+//   - It loses about 2 points on multi2 and multi3 (Jiang and Zhang, SIGMETRICS 2002), which mix loops with other
+//     reads. Keeping a loop's unread data 2.5 times as long would halve the loss. But the next data set would then wait
+//     almost four epochs for room, instead of one and a half.
+//   - It loses up to 3 points on three other traces. The loss depends on the keys, because their hashes decide when a
+//     loop is detected.
+//
+// # Reasons for the rules
+//
+//   - Segments are renewed, because the model otherwise loses 3 points on P6, and writes a tenth more bytes.
+//   - Some reads do not count, because the model otherwise loses 0.3 points on average, and writes more bytes.
+//   - Loops have their own rules, because a loop otherwise gets no hits. Real traces that contain a loop lose up to 30
+//     points without them.
+//   - The policy does not count requests, because counting them in a sketch gives no more hits. LHD (NSDI 2018) even
+//     loses up to 10 points on loops.
 package eviction
 
 import (

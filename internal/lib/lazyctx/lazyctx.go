@@ -1,27 +1,27 @@
 // Package lazyctx has a cancellable context for requests that usually end without anybody waiting on Done.
 //
-// A context from context.WithCancel allocates a channel and a map as soon as it has a child. A request to S3 passes
-// three layers that can each cancel it, but all that a cancellation has to do is to close one connection.
+// A context from context.WithCancel allocates a channel and a map as soon as it has a child. All that the
+// cancellation of a request to S3 has to do is to close one connection, and a Hook does that without an allocation.
 package lazyctx
 
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
 // Context behaves like a context from context.WithCancelCause, but creates one only when it needs one. It is meant to
-// be a field of the request's state. Call Init first. Do not derive a context.WithoutCancel from it and give that to a
-// Hook. Safe for concurrent use.
+// be a field of the request's state. Call Init or InitOwned first. Do not derive a context.WithoutCancel from it and
+// give that to a Hook. Safe for concurrent use.
 type Context struct {
-	parent context.Context
+	parent  context.Context
+	isOwned bool // see InitOwned
 
 	mu         sync.Mutex
 	full       context.Context // nil until it is needed
 	cancel     context.CancelCauseFunc
 	isCanceled bool
-	hook       *Hook
+	hook       *func() // points to the function of the Hook that is set, if any
 }
 
 // nearest is the key under which a context returns its nearest *Context.
@@ -31,6 +31,13 @@ type nearest struct{}
 func (c *Context) Init(parent context.Context) *Context {
 	c.parent = parent
 	return c
+}
+
+// InitOwned is like Init, but the caller promises to call Cancel when parent ends. A Hook then need not register with
+// parent, which saves its allocations and the parent's lock.
+func (c *Context) InitOwned(parent context.Context) *Context {
+	c.isOwned = true
+	return c.Init(parent)
 }
 
 // Cancel ends the context, like a context.CancelCauseFunc.
@@ -44,8 +51,10 @@ func (c *Context) Cancel(cause error) {
 		c.complete()
 		c.cancel(cause)
 	}
-	if c.isCanceled = true; c.hook != nil && c.hook.claim() {
-		go c.hook.call()
+	c.isCanceled = true
+	if c.hook != nil {
+		go (*c.hook)()
+		c.hook = nil
 	}
 }
 
@@ -99,45 +108,48 @@ func (c *Context) inUse() context.Context {
 func (c *Context) accept(h *Hook) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	isTaken := c.hook != nil && !c.hook.isOver.Load()
-	if c.full != nil || c.isCanceled || isTaken {
+	if !c.isOwned || c.full != nil || c.isCanceled || c.hook != nil {
 		return false
 	}
-	c.hook = h
+	c.hook = &h.call
 	return true
 }
 
-// Hook is context.AfterFunc without a call of Done on any Context. A Hook is used once.
+// release undoes accept. It reports false if the hook has been called or released already.
+func (c *Context) release(h *Hook) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.hook != &h.call {
+		return false
+	}
+	c.hook = nil
+	return true
+}
+
+// Hook is like context.AfterFunc, but allocates nothing for a Context from InitOwned. It may be set again after Stop
+// has returned.
 type Hook struct {
-	call   func()
-	isOver atomic.Bool
-	stop   func() bool
+	call  func()
+	owner *Context    // calls the hook; nil if context.AfterFunc does
+	stop  func() bool // from context.AfterFunc
 }
 
 // Set arranges for f to be called in its own goroutine when ctx ends.
 func (h *Hook) Set(ctx context.Context, f func()) {
-	h.call = f
-	for {
-		c, ok := ctx.Value(nearest{}).(*Context)
-		if !ok || !c.accept(h) {
-			break
-		}
-		ctx = c.parent
+	c, isLazy := ctx.Value(nearest{}).(*Context)
+	*h = Hook{call: f, owner: c}
+	if !isLazy || !c.accept(h) {
+		h.owner, h.stop = nil, context.AfterFunc(ctx, f)
 	}
-	h.stop = context.AfterFunc(ctx, func() {
-		if h.claim() {
-			f()
-		}
-	})
 }
 
 // Stop reports whether it has prevented the call.
 func (h *Hook) Stop() bool {
-	h.stop()
-	return h.claim()
+	if h.owner != nil {
+		return h.owner.release(h)
+	}
+	return h.stop()
 }
-
-func (h *Hook) claim() bool { return !h.isOver.Swap(true) }
 
 // Acquire takes a place in a semaphore, and returns false if ctx ends first. It calls ctx.Done only if it must wait.
 func Acquire(ctx context.Context, semaphore chan<- struct{}) bool {

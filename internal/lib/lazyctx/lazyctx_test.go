@@ -29,13 +29,18 @@ func derive(parent twin, kind int) twin {
 	model, cancelModel := context.WithCancelCause(parent.model)
 	var own context.Context
 	var cancel context.CancelCauseFunc
-	if kind == 0 {
+	switch kind {
+	case 0:
 		own, cancel = context.WithCancelCause(parent.own)
-	} else {
+	case 1, 2:
 		c := new(Context).Init(parent.own)
 		own, cancel = c, c.Cancel
+	default:
+		c := new(Context).InitOwned(parent.own)
+		context.AfterFunc(parent.model, func() { c.Cancel(context.Cause(parent.model)) })
+		own, cancel = c, c.Cancel
 	}
-	if kind == 1 {
+	if kind%2 == 1 {
 		own = context.WithValue(own, otherKey{}, 1)
 	}
 	return twin{own, model, func(cause error) { cancel(cause); cancelModel(cause) }}
@@ -95,14 +100,52 @@ func firstDifference(all []twin, hooks []*hookTwin) error {
 	return nil
 }
 
-func TestAHookCreatesNoFullContext(t *testing.T) {
-	var outer, inner Context
-	var h Hook
-	called := make(chan struct{})
-	h.Set(inner.Init(outer.Init(t.Context())), func() { close(called) })
-	outer.Cancel(nil)
-	<-called
-	if outer.full != nil || inner.full != nil {
-		t.Error("a context is complete, want none")
+// request does with a context what a request to S3 does that goes well.
+func request(node context.Context, c *Context, h *Hook) {
+	*c = Context{}
+	h.Set(c.InitOwned(node), func() {})
+	h.Stop()
+	c.Cancel(nil)
+}
+
+func TestAHookOnAnOwnedContextAllocatesNothing(t *testing.T) {
+	c, h, node := new(Context), new(Hook), t.Context()
+	if got := testing.AllocsPerRun(100, func() { request(node, c, h) }); got != 0 {
+		t.Errorf("got %v allocations, want none", got)
 	}
+}
+
+func TestAStoppedHookCanServeAnotherContext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var first, second Context
+		var h Hook
+		var calls atomic.Int32
+		h.Set(first.InitOwned(t.Context()), func() { calls.Add(10) })
+		h.Stop()
+		h.Set(second.InitOwned(t.Context()), func() { calls.Add(1) })
+		for want, c := range []*Context{&first, &second} {
+			c.Cancel(nil)
+			if synctest.Wait(); int(calls.Load()) != want {
+				t.Errorf("after %d cancellations: got %d calls, want %d", want+1, calls.Load(), want)
+			}
+		}
+	})
+}
+
+// BenchmarkRequest compares this package with the standard library, for a request that goes well.
+func BenchmarkRequest(b *testing.B) {
+	b.Run("lazy", func(b *testing.B) {
+		c, h := new(Context), new(Hook)
+		for b.Loop() {
+			request(b.Context(), c, h)
+		}
+	})
+	b.Run("standard", func(b *testing.B) {
+		for b.Loop() {
+			ctx, cancel := context.WithCancelCause(b.Context())
+			stop := context.AfterFunc(ctx, func() {})
+			stop()
+			cancel(nil)
+		}
+	})
 }

@@ -9,6 +9,8 @@
 //
 // Yielding the processor between the pieces of a body is no alternative: it made 5,000 parallel bodies three times
 // slower.
+//
+// Bodies from 256 KiB wait for CPU while more than 8 goroutines per processor are runnable.
 package sendgate
 
 import (

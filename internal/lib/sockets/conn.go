@@ -9,6 +9,11 @@ import (
 	"syscall"
 )
 
+// UnsentBytes is the usual limit for LimitUnsent. By default Linux buffers up to 4 MiB (net.ipv4.tcp_wmem). A few
+// hundred slow readers would then use all of the kernel's memory for TCP (tcp_mem), which every connection of the
+// machine needs.
+const UnsentBytes = 128 << 10
+
 // Conn is a connection whose Read and Write use this package's system calls. An ordinary call would wake the runtime's
 // monitor thread after each idle moment, and that costs more than a short message does. Safe for concurrent use.
 type Conn struct {

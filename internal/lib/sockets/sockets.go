@@ -17,16 +17,15 @@ func Read(fd uintptr, p []byte) (int, error) {
 }
 
 // Write writes what the send buffer has room for.
-func Write(fd uintptr, p []byte) (int, error) { return send(fd, p, unix.MSG_NOSIGNAL) }
+func Write(fd uintptr, p []byte) (int, error) {
+	return result(syscall.RawSyscall6(syscall.SYS_SENDTO,
+		fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), unix.MSG_NOSIGNAL, 0, 0))
+}
 
 // WriteMore is Write for bytes that the kernel sends in one packet with the next ones.
 func WriteMore(fd uintptr, p []byte) (int, error) {
-	return send(fd, p, unix.MSG_NOSIGNAL|unix.MSG_MORE)
-}
-
-func send(fd uintptr, p []byte, flags uintptr) (int, error) {
 	return result(syscall.RawSyscall6(syscall.SYS_SENDTO,
-		fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), flags, 0, 0))
+		fd, uintptr(unsafe.Pointer(unsafe.SliceData(p))), uintptr(len(p)), unix.MSG_NOSIGNAL|unix.MSG_MORE, 0, 0))
 }
 
 // WriteBoth writes two buffers in one call.

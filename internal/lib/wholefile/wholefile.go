@@ -3,6 +3,8 @@
 //
 // It reads no contents and does not wait. Callers call Note, read the files, and call Check before they use them.
 // Linux reports writers; on other systems, Check only finds changes since Note.
+//
+// It uses inotify itself, because fsnotify does not report that a file was closed.
 package wholefile
 
 import (

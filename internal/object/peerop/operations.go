@@ -1,12 +1,12 @@
 // Package peerop defines the operations that one node can request of another: a read, an offer, a fetch ahead, a
-// confirmation and a question.
+// confirmation, a release and a question.
 //
 // A node also uses these types when it executes an operation for itself. Package peer encodes them for the wire.
 package peerop
 
 import "rookery/internal/object"
 
-// Operation is a Read, an Offer, a FetchAhead, a MakeAhead, a Confirmation or a Question.
+// Operation is a Read, an Offer, a FetchAhead, a MakeAhead, a Confirmation, a Release or a Question.
 type Operation interface {
 	// Subject returns the facts that every operation has.
 	Subject() Subject
@@ -75,11 +75,15 @@ type MakeAhead struct {
 type Confirmation struct {
 	Part
 	// MayLeaveEarly says that the client may never read far into the object. If the first missing bytes are far from
-	// the object's start, the node holds their GET open without reading it. Nodes of 0.9.0 ignore the field.
+	// the object's start, the node holds their GET open without reading it.
 	MayLeaveEarly bool
 	// Priority is as in object.ReadRequest, so it is not sent to other nodes.
 	Priority *object.Priority
 }
+
+// Release tells a node that the read with the part's request ID has ended. The node stops holding a GET open for that
+// read, as it does after a Confirmation, or after a Read whose result ends before missing bytes.
+type Release struct{ Part }
 
 // Question asks a node whether it has stored a part, or is fetching it. If so, the outcome is object.Hit. The node
 // sends no request to S3.

@@ -50,6 +50,12 @@ func (c Confirmation) WithPassedOver() Operation {
 }
 
 // WithPassedOver implements Operation.
+func (r Release) WithPassedOver() Operation {
+	r.PassedOver = true
+	return r
+}
+
+// WithPassedOver implements Operation.
 func (q Question) WithPassedOver() Operation {
 	q.PassedOver = true
 	return q

@@ -9,4 +9,7 @@
 //
 // An entry reaches the file within about 10 ms. The node's own log still has the operators' calls that the audit log
 // has lost.
+//
+// The package does not use natefinch/lumberjack, which leaks a goroutine, rotates only by size, and keeps writing to a
+// log that was moved away.
 package audit

@@ -3,6 +3,7 @@ package audit
 import (
 	"bytes"
 	"encoding/json"
+	"net/http"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -42,6 +43,18 @@ type Entry struct {
 	Token  string `json:"token,omitempty"` // fingerprint of a valid token; otherwise "refused" or "none"
 	Status int    `json:"status,omitempty"`
 	Bytes  int64  `json:"bytes,omitempty"`
+}
+
+// The values of Entry.Token for a request without a valid token.
+const (
+	TokenNone    = "none"
+	TokenRefused = "refused"
+)
+
+// isRefusal reports whether the node or S3 has refused the request. Strangers can cause any number of such entries.
+func (e *Entry) isRefusal() bool {
+	lacksToken := e.Token == TokenNone || e.Token == TokenRefused
+	return e.Event == Denied || lacksToken || e.Status == http.StatusUnauthorized || e.Status == http.StatusForbidden
 }
 
 // maxFieldBytes is the length at which texts are cut.

@@ -30,6 +30,24 @@ type File struct {
 	begun time.Time
 }
 
+// FileOutputs opens two files that rotate apart, so that strangers cannot push other entries out of the log. Refusals
+// go to a file with ".denied" after o.Path, and all other entries to o.Path.
+func FileOutputs(o FileOptions) ([]Output, error) {
+	admitted, err := OpenFile(o)
+	if err != nil {
+		return nil, err
+	}
+	o.Path += ".denied"
+	denied, err := OpenFile(o)
+	if err != nil {
+		return nil, errors.Join(err, admitted.Close())
+	}
+	return []Output{
+		{Name: "file", To: admitted, Blocking: true, Accepts: func(e Entry) bool { return !e.isRefusal() }},
+		{Name: "file of refusals", To: denied, Blocking: true, Accepts: func(e Entry) bool { return e.isRefusal() }},
+	}, nil
+}
+
 // OpenFile opens the file, or creates it with access only for its owner. The directory
 // must exist.
 func OpenFile(o FileOptions) (*File, error) {

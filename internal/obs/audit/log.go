@@ -22,13 +22,14 @@ type Options struct {
 	Now     func() time.Time
 }
 
-// Output is a destination that gets every entry. It has a buffer of its own, so that a slow one does not delay the
-// others.
+// Output is a destination of entries. It has a buffer of its own, so that a slow one does not delay the others.
 type Output struct {
 	Name string // in the node's log
 	// To gets whole lines. If it returns an error, the lines after the returned number of bytes are written
 	// again.
 	To io.WriteCloser
+	// Accepts selects the entries; nil selects all.
+	Accepts func(Entry) bool
 	// Blocking makes Record wait for up to Wait while the buffer is full. It is for disks.
 	Blocking bool
 	// Collect is how long entries wait for others, so that one write has many. 0 writes them at once.
@@ -76,6 +77,9 @@ func (l *Log) Record(e Entry) error {
 	line := e.line()
 	var err error
 	for _, q := range l.queues {
+		if q.Accepts != nil && !q.Accepts(e) {
+			continue
+		}
 		if !q.add(line) {
 			l.lost.Inc()
 			err = ErrLost

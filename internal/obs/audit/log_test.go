@@ -343,3 +343,29 @@ type devNull struct{}
 
 func (*devNull) Write(p []byte) (int, error) { return len(p), nil }
 func (*devNull) Close() error                { return nil }
+
+func TestRefusalsRotateNoOtherEntryAway(t *testing.T) {
+	for _, refusal := range []Entry{
+		{Event: Denied, Status: 400},
+		{Event: Admin, Token: TokenRefused, Status: 401},
+		{Event: Admin, Token: TokenNone, Status: 404},
+		{Event: Write, Status: 403},
+	} {
+		path := filepath.Join(t.TempDir(), "audit.log")
+		for _, e := range []Entry{{Event: Write, Action: "delete", Status: 204}, refusal, refusal, refusal} {
+			outputs, err := FileOutputs(FileOptions{Path: path, MaxBytes: 1, Backups: 1})
+			if err != nil {
+				t.Fatal(err)
+			}
+			l := New(Options{Outputs: outputs}) // each entry is a write of its own, and rotates its file
+			if err := errors.Join(l.Record(e), l.Close()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		kept, _ := os.ReadFile(path)
+		refused, _ := filepath.Glob(path + ".denied*")
+		if !strings.Contains(string(kept), `"delete"`) || len(refused) != 2 {
+			t.Errorf("after %+v, got %q and %q, want the deletion and two files of refusals", refusal, kept, refused)
+		}
+	}
+}

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rookery/internal/testkit/ports"
 )
 
 // rfc5424 has the parts of a message: priority, time, host, application, process, message id and JSON.
@@ -88,10 +90,7 @@ func readFramed(t *testing.T, from *bufio.Reader) string {
 // TestSyslogServerRestarts checks that messages over TCP arrive in order, also after the server has closed the
 // connection, and that entries wait while there is no server.
 func TestSyslogServerRestarts(t *testing.T) {
-	server, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	server := ports.Listen(t)
 	address := server.Addr().String()
 	to := NewSyslog(SyslogOptions{Network: "tcp", Address: address, Facility: 23})
 	accept := func() (net.Conn, *bufio.Reader) {

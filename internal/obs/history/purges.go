@@ -2,6 +2,7 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -16,6 +17,8 @@ const (
 	maxNames = 3
 	// maxOperatorRunes is how much of an operator's name is kept.
 	maxOperatorRunes = 128
+	// maxWarningRunes is how much of a warning is kept. As many warnings are kept as names.
+	maxWarningRunes = 400
 )
 
 // Purge is a purge that an operator has requested. Nodes store and exchange its JSON.
@@ -32,6 +35,9 @@ type Purge struct {
 	Names []string `json:"names"`
 	Count int      `json:"count"`
 	Soft  bool     `json:"soft"`
+	// LeftOut and Warnings are those of the response to the request.
+	LeftOut  []string `json:"left_out,omitempty"`
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 var kinds = map[purge.Kind]string{
@@ -59,6 +65,14 @@ func NewPurge(o *purge.Order, at time.Time, operator *string) Purge {
 	return p
 }
 
+// SetReservations records the buckets that the purge has left out, and its first warnings.
+func (p *Purge) SetReservations(leftOut, warnings []string) {
+	p.LeftOut = leftOut
+	for _, text := range warnings[:min(len(warnings), maxNames)] {
+		p.Warnings = append(p.Warnings, fmt.Sprintf("%.*s", maxWarningRunes, text))
+	}
+}
+
 // Purges has the newest MaxPurges purges. The zero value is empty. Safe for concurrent use.
 type Purges struct {
 	mu      sync.Mutex
@@ -77,7 +91,8 @@ func (p *Purges) Add(more ...Purge) {
 	for _, added := range more {
 		isSame := func(kept Purge) bool { return kept.ID == added.ID && kept.Token == added.Token }
 		if same := slices.IndexFunc(p.all, isSame); same >= 0 {
-			if newestFirst(added, p.all[same]) <= 0 {
+			// A copy that has passed through a node of 0.10.0 lacks the warnings.
+			if cmp.Or(newestFirst(added, p.all[same]), len(added.Warnings)-len(p.all[same].Warnings)) <= 0 {
 				continue
 			}
 			p.all = slices.Delete(p.all, same, same+1)

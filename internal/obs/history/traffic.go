@@ -1,6 +1,9 @@
 // Package history keeps the recent past that the operators' page shows: a node's traffic of the last
 // hour, its buckets' errors of the last minutes, and the latest purges of operators. All are bounded, and those of
 // several nodes can be added up. The package uses no disk, no network and no goroutines.
+//
+// An entry of the history of purges keeps three keys and three warnings. It is stored within 2 s, and copied to two
+// other nodes.
 package history
 
 import (
@@ -74,8 +77,6 @@ type Step struct {
 type Series struct {
 	Bounds []float64 // the upper bounds of the durations, in seconds
 	Steps  []Step
-	// HasDetails is always set in one node's series, because nodes of 0.9.0 warn of a node that omits it.
-	HasDetails bool
 }
 
 // Traffic turns samples of a node's counters into steps. The zero value has none. Safe for concurrent use.

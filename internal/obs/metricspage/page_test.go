@@ -35,7 +35,7 @@ func TestEveryMetricIsDescribed(t *testing.T) {
 		switch {
 		case strings.HasPrefix(line, "# HELP "):
 			if helped = words[2]; len(words) < 4 {
-				t.Errorf("%s has no meaning in docs/metrics.md", helped)
+				t.Errorf("%s has no meaning in docs/reference/metrics.md or docs/process-metrics.txt", helped)
 			}
 		case strings.HasPrefix(line, "# TYPE "):
 			if last = words[2]; last != helped || types[last] != "" {

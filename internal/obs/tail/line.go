@@ -16,6 +16,7 @@ type Line struct {
 	Method    string    `json:"method"`
 	Bucket    string    `json:"bucket"`
 	Key       string    `json:"key"`
+	IsList    bool      `json:"list,omitempty"` // Key is then its prefix
 	Path      string    `json:"path,omitempty"` // only without a bucket
 	Range     string    `json:"range,omitempty"`
 	Remote    string    `json:"remote"`

@@ -37,5 +37,18 @@ func ForClient(base, ctx context.Context) context.Context {
 	if !ok {
 		return base
 	}
-	return context.WithValue(base, ClientKey, new(Named(strings.Clone(name)))) // the copy frees the request's header
+	return &clientContext{base, Named(strings.Clone(name))} // the copy frees the request's header
+}
+
+// clientContext is context.WithValue for a client, in one allocation.
+type clientContext struct {
+	context.Context
+	client Named
+}
+
+func (c *clientContext) Value(key any) any {
+	if key == ClientKey {
+		return &c.client
+	}
+	return c.Context.Value(key)
 }

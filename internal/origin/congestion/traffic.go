@@ -2,7 +2,6 @@ package congestion
 
 import (
 	"cmp"
-	"container/list"
 	"sync"
 	"time"
 
@@ -56,22 +55,28 @@ type Response struct {
 
 // Traffic records the requests to one store. Safe for concurrent use.
 type Traffic struct {
+	// OnStall is called when a request stalls; see Ticket.WatchForStall. Set it before the first request.
+	OnStall func()
+
 	mu sync.Mutex
-	// running has the *Tickets of the reads and lists that await a response, oldest first. Writes are left out, because
-	// an upload takes as long as its client does.
-	running     list.List
-	servedAt    time.Time
-	throttledAt time.Time                // the first throttle since servedAt; zero if there was none
-	newestTook  [Write + 1]time.Duration // duration of the latest success of each class
-	Queue       retry.Queue              // of the reads that the store has throttled
+	// running is the head of a circular list of the reads and lists that await a response, oldest first. Writes are
+	// left out, because an upload takes as long as its client does.
+	running        link
+	servedAt       time.Time
+	throttledAt    time.Time                // the first throttle since servedAt; zero if there was none
+	newestTook     [Write + 1]time.Duration // duration of the latest success of each class
+	stallTimer     *time.Timer              // calls checkStalls
+	nextStallCheck time.Time                // zero unless stallTimer is running
+	Queue          retry.Queue              // of the reads that the store has throttled
 }
 
 // NewTraffic returns the Traffic of a store that has had no request.
 func NewTraffic() *Traffic {
 	t := new(Traffic)
+	t.running.prev, t.running.next = &t.running, &t.running
 	t.Queue = retry.Queue{
 		Mutex: &t.mu, FirstPause: firstPause, LongestPause: longestPause, IsDown: t.isDown,
-		IsQuiet: func() bool { return t.running.Len() == 0 || time.Since(t.servedAt) >= quietAfter },
+		IsQuiet: func() bool { return t.isIdle() || time.Since(t.servedAt) >= quietAfter },
 	}
 	return t
 }
@@ -80,31 +85,40 @@ func NewTraffic() *Traffic {
 type Ticket struct {
 	traffic *Traffic
 	class   Class
-	began   time.Time
-	element *list.Element // in Traffic.running
+	link
 }
 
-// Begin records a request that is sent now. The caller must call End once.
-func (t *Traffic) Begin(class Class) *Ticket {
-	ticket := &Ticket{traffic: t, class: class, began: time.Now()}
+// link is a request's element in Traffic.running.
+type link struct {
+	began      time.Time
+	stallsAt   time.Time // zero unless a check for a stall is pending
+	prev, next *link     // nil unless the request is in the list
+}
+
+// Begin records a request that is sent now, in a ticket that the caller provides. The caller must call End once.
+func (t *Traffic) Begin(k *Ticket, class Class) {
+	*k = Ticket{traffic: t, class: class, began: time.Now()}
 	if class != Write {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		ticket.element = t.running.PushBack(ticket)
+		k.prev, k.next = t.running.prev, &t.running
+		k.prev.next, k.next.prev = &k.link, &k.link
 	}
-	return ticket
 }
+
+// isIdle reports whether no read or list awaits a response. The caller holds mu.
+func (t *Traffic) isIdle() bool { return t.running.next == &t.running }
 
 // End records the outcome of the request. Successes pay for the turns of waiting reads.
 func (k *Ticket) End(outcome Outcome) Response {
 	t, now := k.traffic, time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if k.element != nil {
-		t.running.Remove(k.element)
-		k.element = nil
+	if k.next != nil {
+		k.prev.next, k.next.prev = k.next, k.prev
+		k.prev, k.next = nil, nil
 	}
-	r := Response{Class: k.class, Outcome: outcome, Took: now.Sub(k.began), IsAlone: t.running.Len() == 0}
+	r := Response{Class: k.class, Outcome: outcome, Took: now.Sub(k.began), IsAlone: t.isIdle()}
 	r.IsRepeat = outcome == Throttled && !t.throttledAt.IsZero()
 	switch outcome {
 	case Accepted:
@@ -128,12 +142,11 @@ func (t *Traffic) IsDown() bool {
 // isDown is IsDown for callers that hold mu. With many clients some read is always running. A store is therefore also
 // down if it has only throttled for two seconds, and has been working on no read for even half of that time.
 func (t *Traffic) isDown() bool {
-	oldest := t.running.Front()
-	if oldest == nil {
+	if t.isIdle() {
 		return time.Since(t.servedAt) >= longSilence
 	}
 	onlyThrottles := !t.throttledAt.IsZero() && time.Since(t.throttledAt) >= longSilence
-	return onlyThrottles && time.Since(oldest.Value.(*Ticket).began) < longSilence/2
+	return onlyThrottles && time.Since(t.running.next.began) < longSilence/2
 }
 
 // IsQueued reports whether the request is probably waiting in a moving queue at the store. It assumes so if responses
@@ -145,18 +158,45 @@ func (k *Ticket) IsQueued() bool {
 	return time.Since(t.servedAt) < movingQueue && 2*t.newestTook[k.class] > time.Since(k.began)
 }
 
-// OnStall calls stalled if the request takes far longer than usual, while the store has stopped responding to other
-// requests too. The caller stops the timer when the request has ended.
-func (k *Ticket) OnStall(stalled func()) *time.Timer {
+// WatchForStall has Traffic.OnStall called if the request takes far longer than usual, while the store has stopped
+// responding to other requests too.
+func (k *Ticket) WatchForStall() {
 	t := k.traffic
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return time.AfterFunc(max(shortestStall, stallFactor*t.newestTook[k.class]), func() {
-		t.mu.Lock()
-		hasStalled := k.element != nil && time.Since(t.servedAt) >= time.Since(k.began)/2
-		t.mu.Unlock()
-		if hasStalled {
-			stalled()
+	k.stallsAt = k.began.Add(max(shortestStall, stallFactor*t.newestTook[k.class]))
+	t.checkStallsBy(k.stallsAt)
+}
+
+// checkStallsBy makes checkStalls run no later than the given time. The caller holds mu.
+func (t *Traffic) checkStallsBy(at time.Time) {
+	if !t.nextStallCheck.IsZero() && !at.Before(t.nextStallCheck) {
+		return
+	}
+	if t.nextStallCheck = at; t.stallTimer == nil {
+		t.stallTimer = time.AfterFunc(time.Until(at), t.checkStalls)
+		return
+	}
+	t.stallTimer.Reset(time.Until(at))
+}
+
+// checkStalls checks each watched request once, when its time has come.
+func (t *Traffic) checkStalls() {
+	t.mu.Lock()
+	now, hasStalled := time.Now(), false
+	t.nextStallCheck = time.Time{}
+	for k := t.running.next; k != &t.running; k = k.next {
+		switch {
+		case k.stallsAt.IsZero():
+		case now.Before(k.stallsAt):
+			t.checkStallsBy(k.stallsAt)
+		default:
+			k.stallsAt = time.Time{}
+			hasStalled = hasStalled || now.Sub(t.servedAt) >= now.Sub(k.began)/2
 		}
-	})
+	}
+	t.mu.Unlock()
+	if hasStalled {
+		t.OnStall()
+	}
 }

@@ -39,14 +39,20 @@ func inQueue(t *testing.T, test func(*testing.T, *queue)) {
 	})
 }
 
+func (q *queue) begin(class Class) *Ticket {
+	ticket := new(Ticket)
+	q.Begin(ticket, class)
+	return ticket
+}
+
 func (q *queue) succeed(class Class) {
-	q.Begin(class).End(Accepted)
+	q.begin(class).End(Accepted)
 	synctest.Wait()
 }
 
 // run sends a GET, which ends after the given time.
 func (q *queue) run(takes time.Duration, outcome Outcome) {
-	request := q.Begin(Get)
+	request := q.begin(Get)
 	time.Sleep(takes)
 	request.End(outcome)
 	synctest.Wait()
@@ -78,12 +84,12 @@ func (q *queue) expect(t *testing.T, want ...end) {
 
 func TestEachSuccessPaysForOneTurnInOrder(t *testing.T) {
 	inQueue(t, func(t *testing.T, q *queue) {
-		q.Begin(List)
+		q.begin(List)
 		for _, read := range []int{2, 3, 1, 4} {
 			q.wait(t.Context(), read, true)
 		}
 		for _, outcome := range []Outcome{Throttled, TimedOut, Unknown} {
-			q.Begin(Get).End(outcome)
+			q.begin(Get).End(outcome)
 		}
 		const waited = quietAfter - ms
 		time.Sleep(waited)
@@ -97,7 +103,7 @@ func TestEachSuccessPaysForOneTurnInOrder(t *testing.T) {
 
 func TestTwoTurnsOfThreeGoToTheFewestRefusals(t *testing.T) {
 	inQueue(t, func(t *testing.T, q *queue) {
-		q.Begin(Get)
+		q.begin(Get)
 		q.throttles = map[int]int{1: 5, 2: 5, 3: 4, 4: 2, 5: 1, 6: 1}
 		for read := 1; read <= 6; read++ {
 			q.wait(t.Context(), read, true)
@@ -118,7 +124,7 @@ func TestSuccessesPayForSeveralTurnsOnlyWhileNothingIsRefused(t *testing.T) {
 		want          int
 	}{{1, ms, 20}, {first, ms, 20}, {first, 2 * ms, 20}, {100, ms, first + 3*later}, {100, 2 * ms, first + 2*later}} {
 		inQueue(t, func(t *testing.T, q *queue) {
-			q.Begin(Get)
+			q.begin(Get)
 			ctx, leave := context.WithCancel(t.Context())
 			defer leave()
 			for read := range 50 {
@@ -143,12 +149,12 @@ func TestSuccessesPayForSeveralTurnsOnlyWhileNothingIsRefused(t *testing.T) {
 func TestRequestsThatEndTogetherShowNoRecovery(t *testing.T) {
 	for places, want := range map[int]int{12: 4, 18: 6, 27: 9} {
 		inQueue(t, func(t *testing.T, q *queue) {
-			q.Begin(Get)
+			q.begin(Get)
 			ctx, leave := context.WithCancel(t.Context())
 			defer leave()
 			running := make([]*Ticket, places)
 			for i := range running {
-				running[i] = q.Begin(Get)
+				running[i] = q.begin(Get)
 			}
 			for read := range 100 {
 				q.run(ms, Throttled)
@@ -172,16 +178,16 @@ func TestWhileTheStoreRefusesThreeSuccessesPayForOneTurn(t *testing.T) {
 		want      int
 	}{{Head, 0, 4}, {Get, ms, 4}, {List, ms, 4}, {Write, ms, 4}, {Get, 2 * ms, 12}} {
 		inQueue(t, func(t *testing.T, q *queue) {
-			q.Begin(Get)
+			q.begin(Get)
 			ctx, leave := context.WithCancel(t.Context())
 			defer leave()
 			for read := range 20 {
 				q.wait(ctx, read, true)
 			}
 			for range 12 {
-				served := q.Begin(Get)
+				served := q.begin(Get)
 				time.Sleep(10*ms - c.roundTrip)
-				throttled := q.Begin(c.throttled)
+				throttled := q.begin(c.throttled)
 				time.Sleep(c.roundTrip)
 				throttled.End(Throttled)
 				served.End(Accepted)
@@ -196,11 +202,11 @@ func TestWhileTheStoreRefusesThreeSuccessesPayForOneTurn(t *testing.T) {
 func TestASlowRequestStrandsNoRead(t *testing.T) {
 	for _, slow := range []Class{Head, Get, List} {
 		inQueue(t, func(t *testing.T, q *queue) {
-			q.Begin(slow)
+			q.begin(slow)
 			var turns []time.Duration
 			for len(turns) < 3 && q.Queue.AwaitTurn(t.Context(), q.began, 1, func() bool { return true }) {
 				turns = append(turns, time.Since(q.began))
-				q.Begin(Get).End(Throttled)
+				q.begin(Get).End(Throttled)
 			}
 			if want := []time.Duration{1175 * ms, 1375 * ms, 1575 * ms}; !slices.Equal(turns, want) {
 				t.Errorf("beside a request of class %d: got turns at %v, want %v", slow, turns, want)
@@ -211,7 +217,7 @@ func TestASlowRequestStrandsNoRead(t *testing.T) {
 
 func TestReadsWithoutClientsUseNoTurn(t *testing.T) {
 	inQueue(t, func(t *testing.T, q *queue) {
-		q.Begin(Get)
+		q.begin(Get)
 		canceled, cancel := context.WithCancel(t.Context())
 		q.wait(canceled, 1, true)
 		q.wait(t.Context(), 2, false)
@@ -225,13 +231,13 @@ func TestReadsWithoutClientsUseNoTurn(t *testing.T) {
 
 func TestOneReadTriesUnpaidUntilTheStoreIsDown(t *testing.T) {
 	inQueue(t, func(t *testing.T, q *queue) {
-		q.Begin(Write) // an upload may take hours
+		q.begin(Write) // an upload may take hours
 		for read := 1; read <= 3; read++ {
 			q.wait(t.Context(), read, true)
 		}
 		time.Sleep(firstPause)
 		q.expect(t, end{1, firstPause, true})
-		attempt := q.Begin(Get)
+		attempt := q.begin(Get)
 		time.Sleep(quietAfter - firstPause - ms)
 		q.expect(t)
 		time.Sleep(2*time.Second + ms)
@@ -247,7 +253,7 @@ func TestUnpaidTurnsBecomeRare(t *testing.T) {
 		attempts := 0
 		for q.Queue.AwaitTurn(t.Context(), q.began, 1, func() bool { return true }) {
 			attempts++
-			q.Begin(Get).End(Throttled)
+			q.begin(Get).End(Throttled)
 		}
 		if took := time.Since(q.began); attempts != 12 || took < longSilence || took > longSilence+longestPause {
 			t.Errorf("got %d attempts in %v, want 12 in two seconds", attempts, took)
@@ -261,12 +267,12 @@ func TestABusyStoreIsDownOnlyIfItWorksOnNothing(t *testing.T) {
 		inQueue(t, func(t *testing.T, q *queue) {
 			time.Sleep(time.Hour)
 			if isWorking {
-				q.Begin(Get)
+				q.begin(Get)
 			}
-			previous := q.Begin(Get)
+			previous := q.begin(Get)
 			for at := 10 * ms; at <= 3*time.Second; at += 10 * ms {
 				time.Sleep(10 * ms)
-				next := q.Begin(Get)
+				next := q.begin(Get)
 				previous.End(Throttled)
 				if previous = next; q.IsDown() != (at > longSilence && !isWorking) {
 					t.Fatalf("with a read in work: %t: the store is down after %v: %t", isWorking, at, q.IsDown())

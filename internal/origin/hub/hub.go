@@ -6,6 +6,9 @@
 // returns a hubname.Refusal. The client then asks for the new name, and the rules for that name apply.
 //
 // The Hub's behaviour is taken from the sources of its clients and from public reports.
+//
+// The Hub and its CDN have separate circuit breakers, so downloads from a working CDN continue until their signed URLs
+// expire. After a 429, a node waits as long as the Hub asks.
 package hub
 
 import (

@@ -2,213 +2,171 @@ package roundtrip
 
 import (
 	"bufio"
+	"bytes"
+	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
-	"math"
 	"net"
-	"net/http"
-	"net/http/httptrace"
+	"net/url"
 	"os"
-	"sync/atomic"
 	"syscall"
 	"time"
 
-	"rookery/internal/lib/lazyctx"
 	"rookery/internal/lib/sockets"
 	"rookery/internal/origin/dialer"
 )
 
-// errStale means that a reused connection has failed before the first byte of the response.
+// errStale means that a reused connection has failed before the response began.
 var errStale = errors.New("a kept connection was closed")
 
-// bufferBytes is the size of a connection's read buffer, and so of the longest body that Gather can wait for.
+// bufferBytes is the size of a connection's read buffer.
 const bufferBytes = 8 << 10
 
-// conn is a connection, which carries one request at a time.
+// conn is a connection, which carries one request at a time. The parser's buffer holds first the encoded request, and
+// then the header of the response.
 type conn struct {
+	parser
 	pool      *Pool
 	to        endpoint
-	top, tcp  net.Conn        // top is the outermost connection, TLS if it is used; tcp is the innermost
-	socket    syscall.RawConn // the socket of tcp; nil if tcp does not expose one
-	dialed    *dialer.Conn    // nil if the connection was not opened by package dialer
-	limited   io.LimitedReader
-	in        *bufio.Reader // reads from top, through the LimitedReader above
-	idleSince time.Time     // when the connection last became idle; zero before its first response
+	socket    timedSocket
+	top       net.Conn     // the TLS connection above socket, or socket itself
+	dialed    *dialer.Conn // nil if the connection was not opened by package dialer
+	idleSince time.Time    // when the connection last became idle; zero before its first response
+
+	isUnsent bool  // onReadable has not yet tried to write the current request
+	sendErr  error // why onReadable could not write it
+
+	// These are the method values c.close and c.onReadable, allocated once.
+	closeFunc      func()
+	onReadableFunc func(fd uintptr) bool
 }
 
-func newConn(p *Pool, to endpoint, top net.Conn) *conn {
-	c := &conn{pool: p, to: to, top: top, tcp: lowest(top), dialed: dialer.ConnOf(top)}
-	c.socket, c.limited.R = sockets.Of(c.tcp), top
-	c.in = bufio.NewReaderSize(&c.limited, bufferBytes)
-	return c
+// dial opens a connection.
+func dial(ctx context.Context, p *Pool, to endpoint) (*conn, error) {
+	u, defaultPort := url.URL{Host: to.host}, "80"
+	if to.isTLS {
+		defaultPort = "443"
+	}
+	raw, err := p.dial(ctx, "tcp", net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultPort)))
+	if err != nil {
+		return nil, err
+	}
+	c := &conn{pool: p, to: to, socket: timedSocket{Conn: sockets.NewConn(raw)}, dialed: dialer.ConnOf(raw)}
+	c.top, c.closeFunc, c.onReadableFunc = &c.socket, c.close, c.onReadable
+	if to.isTLS {
+		if c.top, err = p.handshake(ctx, &c.socket, u.Hostname()); err != nil {
+			return nil, err
+		}
+	}
+	c.in = bufio.NewReaderSize(c.top, bufferBytes)
+	return c, nil
 }
 
 // close ends reads and writes at once. It sends no TLS alert, which could block.
-func (c *conn) close() { _ = c.tcp.Close() }
+func (c *conn) close() { _ = c.socket.Close() }
+
+func (c *conn) isReused() bool { return !c.idleSince.IsZero() }
 
 // roundTrip sends a request and reads the header of its response. After an error it closes the connection. Otherwise
 // the connection returns to the pool when the response body ends, and the request's slot in Pool.slots is released.
-func (c *conn) roundTrip(r *http.Request, head []byte) (*http.Response, error) {
-	ctx, isReused := r.Context(), !c.idleSince.IsZero()
-	if trace := httptrace.ContextClientTrace(ctx); trace != nil && trace.GotConn != nil {
-		trace.GotConn(httptrace.GotConnInfo{Conn: c.top, Reused: isReused})
-	}
+func (c *conn) roundTrip(ctx context.Context, r Request) (*Response, error) {
 	b := &body{conn: c, ctx: ctx}
-	b.watch.Set(ctx, c.close)
-	exchange := c.dialed.Begin(isReused)
-	var res *http.Response
-	err := c.send(r, head)
+	b.onCancel.Set(ctx, c.closeFunc)
+	c.socket.request, c.buffer = r, r.AppendTo(c.buffer[:0])
+	isHead := bytes.HasPrefix(c.buffer, []byte("HEAD "))
+	exchange := c.dialed.Begin(c.isReused())
+	var ignoreBreaker func() bool
+	if opening := r.Opening(); opening != nil {
+		ignoreBreaker = context.AfterFunc(opening, c.closeFunc)
+	}
+	err := c.send()
 	if err == nil {
-		res, err = c.receive(r)
-	} else if isReused {
+		err = c.awaitResponse()
+	}
+	if err == nil {
+		b.isLast, err = c.readResponse(&b.response, isHead, int(c.pool.transport.MaxResponseHeaderBytes))
+	} else if c.isReused() && !errors.Is(err, ErrSilent) {
 		err = fmt.Errorf("%w: %w", errStale, err)
+	}
+	if ignoreBreaker != nil && !ignoreBreaker() {
+		err = ErrSilent
 	}
 	if err != nil {
 		exchange.Aborted(ctx)
-		b.watch.Stop()
+		b.onCancel.Stop()
 		c.close()
 		return nil, err
 	}
-	hasFailed := exchange.Responded(res.StatusCode)
-	b.from, b.isLast = res.Body, hasFailed || res.Close || res.StatusCode == http.StatusSwitchingProtocols
-	if res.Body == http.NoBody {
-		b.end(true)
-	} else {
-		res.Body = b
+	if hasFailed := exchange.Responded(b.response.StatusCode); hasFailed {
+		b.isLast = true
 	}
-	return res, nil
+	b.begin(isHead)
+	return &b.response, nil
 }
 
-// send writes the request, and waits for the first byte of the response. head is the request in encoded form; if it is
-// nil, send encodes r.
-func (c *conn) send(r *http.Request, head []byte) (err error) {
-	if head != nil {
-		_, err = c.top.Write(head)
-	} else {
-		err = r.Write(c.top)
+// awaitResponse waits until the response begins. Other bytes in its place are left over from the previous response:
+// some servers send a body after the header of a HEAD, which may arrive after the next request was written.
+func (c *conn) awaitResponse() error {
+	const start = "HTTP/"
+	got, err := c.in.Peek(len(start))
+	if err == nil && c.isReused() && string(got) != start {
+		return errors.New("the server has sent bytes after its previous response")
 	}
-	if err != nil {
-		return err
-	}
-	c.limited.N = c.pool.transport.MaxResponseHeaderBytes
-	_, err = c.in.Peek(1)
 	return err
 }
 
-// receive reads the header of the final response. The headers of 1xx responses count against MaxResponseHeaderBytes
-// together with the final header.
-func (c *conn) receive(r *http.Request) (*http.Response, error) {
-	if res := readPlain(c.in, r); res != nil {
-		c.limited.N = math.MaxInt64
-		return res, nil
+// send writes the request that is in c.buffer.
+//
+// An ordinary read makes one system call that finds no bytes, and only then waits. send makes that call before it
+// writes, where it also checks that the server has neither closed the idle connection nor sent bytes on it. The write
+// must then happen inside the poller's read callback, so that the poller cannot miss the response.
+func (c *conn) send() error {
+	now := time.Now()
+	if err := c.socket.updateDeadline(now, now); err != nil {
+		return err
 	}
-	for {
-		res, err := http.ReadResponse(c.in, r)
-		switch {
-		case err != nil && c.limited.N == 0:
-			return nil, fmt.Errorf("the response's header exceeds %d bytes", c.pool.transport.MaxResponseHeaderBytes)
-		case err != nil:
-			return nil, fmt.Errorf("read the response: %w", err)
-		case res.StatusCode/100 != 1 || res.StatusCode == http.StatusSwitchingProtocols:
-			c.limited.N = math.MaxInt64
-			return res, nil
-		}
+	if c.socket.Socket == nil {
+		_, err := c.top.Write(c.buffer)
+		return err
 	}
+	c.isUnsent = true
+	if err := c.socket.Socket.Read(c.onReadableFunc); c.isUnsent {
+		return err
+	}
+	return c.sendErr // if the wait has failed, the next read finds the same error
 }
 
-// isDrained reports whether the connection's read buffers are empty after a response. Leftover bytes would be mistaken
-// for the next response.
+// onReadable is called by the runtime's poller: once at the start, and, if it returns false, again when bytes have
+// arrived. The first call writes the request.
+func (c *conn) onReadable(fd uintptr) (isDone bool) {
+	if !c.isUnsent {
+		return true
+	}
+	c.isUnsent = false
+	if c.isReused() && !isQuiet(fd) {
+		c.sendErr = errors.New("the server has closed the idle connection, or sent bytes on it")
+		return true
+	}
+	c.socket.fd, c.socket.hasFD = fd, true
+	_, c.sendErr = c.top.Write(c.buffer)
+	c.socket.hasFD = false
+	// The poller reports only new bytes. A new connection may have unread ones, such as a TLS session ticket.
+	return c.sendErr != nil || !c.isReused()
+}
+
+// isQuiet reports whether a socket is open and has no unread bytes.
+func isQuiet(fd uintptr) bool {
+	var one [1]byte
+	_, err := sockets.Read(fd, one[:])
+	return errors.Is(err, syscall.EAGAIN)
+}
+
+// isDrained reports whether the connection's read buffers, including that of TLS, are empty after a response. Leftover
+// bytes would be mistaken for the next response.
 func (c *conn) isDrained() bool {
-	if _, isSecure := c.top.(interface{ ConnectionState() tls.ConnectionState }); !isSecure {
-		return c.in.Buffered() == 0
-	}
-	// TLS has a buffer of its own. With a deadline in the past, a read returns only the bytes that are buffered.
-	if c.top.SetReadDeadline(time.Unix(1, 0)) != nil {
-		return false
-	}
+	c.socket.isSuspended = true
 	_, err := c.in.Peek(1)
-	return errors.Is(err, os.ErrDeadlineExceeded) && c.top.SetReadDeadline(time.Time{}) == nil
-}
-
-// isQuiet reports whether the server has neither sent bytes on an idle connection nor closed it.
-func (c *conn) isQuiet() (yes bool) {
-	if c.socket == nil {
-		return true
-	}
-	_ = c.socket.Control(func(fd uintptr) { // Control fails only on a closed connection
-		var one [1]byte
-		_, err := sockets.Read(fd, one[:])
-		yes = errors.Is(err, syscall.EAGAIN)
-	})
-	return yes
-}
-
-// body is the body of a response. Close may be called during a Read, and interrupts it.
-type body struct {
-	conn   *conn
-	from   io.Reader
-	ctx    context.Context
-	watch  lazyctx.Hook // closes the connection when ctx ends
-	isLast bool         // the connection must be closed after this response
-	ended  atomic.Bool
-	err    error // the error that the last Read returned
-}
-
-func (b *body) Read(p []byte) (n int, err error) {
-	switch {
-	case b.err != nil:
-		return 0, b.err
-	case b.ended.Load():
-		return 0, http.ErrBodyReadAfterClose
-	}
-	if n, b.err = b.from.Read(p); b.err != nil {
-		isWhole := errors.Is(b.err, io.EOF)
-		if cause := context.Cause(b.ctx); cause != nil && !isWhole {
-			b.err = cause
-		}
-		b.end(isWhole)
-	}
-	return n, b.err
-}
-
-// Gather waits until the rest of a response body from a Pool is in its connection's buffer, for at most limit, and
-// reports whether it is. It returns false at once for a body that may not fit, and for any other reader.
-func Gather(from io.Reader, limit time.Duration) bool {
-	b, ok := from.(*body)
-	if !ok || b.ended.Load() {
-		return false
-	}
-	plain, ok := b.from.(*plainBody)
-	c := b.conn
-	switch {
-	case !ok || plain.left > bufferBytes:
-		return false
-	case plain.left <= int64(c.in.Buffered()):
-		return true
-	case c.top.SetReadDeadline(time.Now().Add(limit)) != nil:
-		return false
-	}
-	_, err := c.in.Peek(int(plain.left))
-	return c.top.SetReadDeadline(time.Time{}) == nil && err == nil
-}
-
-// Close ends the body. If the body has not been read to its end, Close also closes the connection.
-func (b *body) Close() error {
-	b.end(false)
-	return nil
-}
-
-// end gives the connection back to the pool or closes it. Only the first call has an effect.
-func (b *body) end(isWhole bool) {
-	if b.ended.Swap(true) {
-		return
-	}
-	c := b.conn
-	if isOpen := b.watch.Stop(); !isOpen || !isWhole || b.isLast || !c.isDrained() || !c.pool.keep(c) {
-		c.close()
-	}
-	c.pool.leave()
+	c.socket.isSuspended = false
+	return errors.Is(err, os.ErrDeadlineExceeded)
 }

@@ -1,31 +1,58 @@
 // Package roundtrip sends HTTP/1.1 requests without a body on the caller's goroutine.
 //
 // An http.Transport has two goroutines for each connection, and passes each request and each response between them and
-// the caller. A Pool avoids that: it keeps the connections itself, and parses the common responses (parse.go). It lets
-// net/http parse all other responses, and leaves requests through a proxy to the Transport. docs/dev/benchmarks.md
-// shows the gain.
+// the caller. A Pool avoids that: it keeps the connections itself, and parses the responses. Its timeout is the
+// connection's deadline, so a request on an open connection needs no timer. A Pool does not use proxies.
+// docs/dev/benchmarks.md shows the gain.
 //
 // Package dialer decides when a connection is retired. Both the Pool and this package's Transport, which sends all
 // other requests, report each request's result to the dialer, and close retired connections between requests.
 package roundtrip
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
-
-	"golang.org/x/net/http/httpguts"
-
-	"rookery/internal/lib/lazyctx"
 )
 
-// Pool is an http.RoundTripper for GET and HEAD. It is safe for concurrent use.
+// ErrSilent is the error of a request whose server has sent nothing for too long.
+var ErrSilent = errors.New("origin was silent for too long")
+
+// Request is a GET or a HEAD that a Pool can send.
+type Request interface {
+	// AppendTo appends the request line, the header fields and the empty line to buffer.
+	AppendTo(buffer []byte) []byte
+	// Deadline returns when a wait for the server times out, if that wait began at since. It is called again before the
+	// request fails, and may then return a later time.
+	Deadline(since, now time.Time) time.Time
+	// StartTimer returns a context that ends with the request's context, or at the deadline. The Pool calls it only if
+	// the request must wait for a connection.
+	StartTimer() context.Context
+	// Opening returns a context that ends when the server's circuit breaker opens, or nil. If the request has no
+	// response by then, it fails with ErrSilent.
+	Opening() context.Context
+}
+
+// Dial opens a TCP connection.
+type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// Handshake starts TLS with a host on an open connection. After an error it closes the connection.
+type Handshake = func(ctx context.Context, conn net.Conn, host string) (*tls.Conn, error)
+
+// Pool sends GETs and HEADs on connections that it keeps open. It is safe for concurrent use.
 type Pool struct {
 	transport *Transport
+	dial      Dial
+	handshake Handshake
 	slots     chan struct{} // semaphore for the requests in progress; nil without a limit
 
 	mu      sync.Mutex
@@ -36,50 +63,41 @@ type Pool struct {
 	closing bool
 }
 
-// endpoint is the scheme and the host of a URL.
-type endpoint struct{ scheme, host string }
+// endpoint is the server of a URL.
+type endpoint struct {
+	host  string
+	isTLS bool
+}
 
-// New returns a Pool that takes its settings from t: the two dial functions, and the limits on connections, idle time
-// and header size. All of these settings are required, except for MaxConnsPerHost. The Pool applies MaxConnsPerHost to
-// all hosts together.
-func New(t *Transport) *Pool {
-	p := &Pool{transport: t, idle: make(map[endpoint][]*conn)}
+// New returns a Pool that takes the limits on connections, idle time and header size from t. All of these settings are
+// required, except for MaxConnsPerHost. The Pool applies MaxConnsPerHost to all hosts together.
+func New(t *Transport, dial Dial, handshake Handshake) *Pool {
+	p := &Pool{transport: t, dial: dial, handshake: handshake, idle: make(map[endpoint][]*conn)}
 	if t.MaxConnsPerHost > 0 {
 		p.slots = make(chan struct{}, t.MaxConnsPerHost)
 	}
 	return p
 }
 
-// RoundTrip implements http.RoundTripper. Like a Transport, it repeats a request if a reused connection fails before
-// the first byte of the response. GotConn is the only hook of httptrace.ClientTrace that it calls.
-func (p *Pool) RoundTrip(r *http.Request) (*http.Response, error) {
-	if !p.takes(r) {
-		return p.transport.RoundTrip(r)
-	}
-	return p.SendHead(r, nil)
-}
-
-// SendHead sends a GET or HEAD on one of the Pool's connections. IsDirect must be true for r.
+// Send sends a request to the server that a URL names, and returns the response. ctx also applies to reading the body.
 //
-// The parameter head is nil, or holds the request line and header in encoded form. In the second case SendHead writes
-// these bytes instead of encoding r, and r only provides the context, the method, the scheme and the host. SendHead
-// does not use the bytes after it returns.
-func (p *Pool) SendHead(r *http.Request, head []byte) (*http.Response, error) {
-	ctx := r.Context()
-	if err := p.enter(ctx); err != nil {
+// Send repeats the request on another connection in two cases: a reused connection fails before the response begins, or
+// TCP times out because the network has lost packets. Only ctx and the request's deadline limit the number of attempts.
+func (p *Pool) Send(ctx context.Context, server *url.URL, r Request) (*Response, error) {
+	if err := p.enter(ctx, r); err != nil {
 		return nil, err
 	}
 	for {
-		c, err := p.get(ctx, endpoint{r.URL.Scheme, r.URL.Host})
+		c, err := p.get(endpoint{server.Host, server.Scheme == "https"}, r)
 		if err == nil {
-			var res *http.Response
-			if res, err = c.roundTrip(r, head); err == nil {
+			var res *Response
+			if res, err = c.roundTrip(ctx, r); err == nil {
 				return res, nil
 			}
 		}
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
-		} else if errors.Is(err, errStale) {
+		} else if errors.Is(err, errStale) || errors.Is(err, syscall.ETIMEDOUT) {
 			continue
 		}
 		p.leave()
@@ -87,22 +105,7 @@ func (p *Pool) SendHead(r *http.Request, head []byte) (*http.Response, error) {
 	}
 }
 
-// takes reports whether the Pool sends a request itself, instead of passing it to the Transport. Invalid requests are
-// passed on, so that the Transport reports the error.
-func (p *Pool) takes(r *http.Request) bool {
-	isGetOrHead := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if !isGetOrHead || r.Body != nil || r.Close {
-		return false
-	}
-	for _, values := range r.Header {
-		if slices.ContainsFunc(values, func(v string) bool { return !httpguts.ValidHeaderFieldValue(v) }) {
-			return false
-		}
-	}
-	return p.IsDirect(r)
-}
-
-// IsDirect reports whether the Pool connects to the server of a request's URL itself, without a proxy.
+// IsDirect reports whether the server of a request's URL is reached without a proxy. Only then can the Pool send to it.
 func (p *Pool) IsDirect(r *http.Request) bool {
 	if r.URL.Scheme != "http" && r.URL.Scheme != "https" {
 		return false
@@ -115,11 +118,22 @@ func (p *Pool) IsDirect(r *http.Request) bool {
 }
 
 // enter waits until the Pool's limit on concurrent requests allows one more.
-func (p *Pool) enter(ctx context.Context) error {
-	if p.slots == nil || ctx.Err() != nil || !lazyctx.Acquire(ctx, p.slots) {
+func (p *Pool) enter(ctx context.Context, r Request) error {
+	if p.slots == nil || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	return nil
+	select {
+	case p.slots <- struct{}{}:
+		return nil
+	default:
+	}
+	ctx = r.StartTimer()
+	select {
+	case p.slots <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 func (p *Pool) leave() {
@@ -129,19 +143,20 @@ func (p *Pool) leave() {
 }
 
 // get returns an idle connection to the endpoint, or dials a new one. It closes idle connections that the dialer has
-// retired, and those on which the server has sent bytes or closed its side.
-func (p *Pool) get(ctx context.Context, to endpoint) (*conn, error) {
+// retired.
+func (p *Pool) get(to endpoint, r Request) (*conn, error) {
 	for c := p.takeIdle(to); c != nil; c = p.takeIdle(to) {
-		if !c.dialed.IsRetired() && c.isQuiet() {
+		if !c.dialed.IsRetired() {
 			return c, nil
 		}
 		c.close()
 	}
-	raw, err := dial(ctx, p.transport, to)
+	ctx := r.StartTimer()
+	c, err := dial(ctx, p, to)
 	if err != nil {
-		return nil, fmt.Errorf("connect: %w", err)
+		return nil, fmt.Errorf("connect: %w", cmp.Or(context.Cause(ctx), err))
 	}
-	return newConn(p, to, raw), nil
+	return c, nil
 }
 
 func (p *Pool) takeIdle(to endpoint) *conn {
@@ -165,6 +180,7 @@ func (p *Pool) keep(c *conn) bool {
 	if p.closing || len(p.idle[c.to]) >= p.transport.MaxIdleConnsPerHost {
 		return false
 	}
+	c.socket.request = nil
 	c.idleSince, p.idle[c.to] = time.Now(), append(p.idle[c.to], c)
 	if p.sweeper == nil {
 		p.sweeper = time.AfterFunc(p.transport.IdleConnTimeout, func() { p.closeIdle(p.transport.IdleConnTimeout) })

@@ -23,7 +23,8 @@ const ok = "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nright"
 
 // server answers the first request with a text, and all later ones with ok.
 type server struct {
-	url    string
+	url    *url.URL
+	tls    *tls.Config // the client's
 	pool   *Pool
 	first  chan net.Conn // gets the connection when the text is sent
 	conns  atomic.Int64
@@ -41,19 +42,19 @@ func inBothSchemes(t *testing.T, test func(t *testing.T, start func(first string
 func startServer(t *testing.T, scheme, first string) *server {
 	t.Helper()
 	transport := &http.Transport{
-		DialContext: new(net.Dialer).DialContext, MaxConnsPerHost: 1,
+		MaxConnsPerHost:     1,
 		MaxIdleConnsPerHost: 1, IdleConnTimeout: time.Hour, MaxResponseHeaderBytes: 8 << 10,
 	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	testkit.Must(t, err)
+	s := &server{url: &url.URL{Scheme: scheme, Host: ln.Addr().String()}, first: make(chan net.Conn, 1)}
 	if scheme == "https" {
 		certified := httptest.NewTLSServer(nil)
 		certified.Close()
-		trusting := &tls.Dialer{Config: certified.Client().Transport.(*http.Transport).TLSClientConfig}
-		transport.DialTLSContext = trusting.DialContext
+		s.tls = &tls.Config{RootCAs: certified.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs, ServerName: "127.0.0.1"}
 		ln = tls.NewListener(ln, &tls.Config{Certificates: certified.TLS.Certificates, DynamicRecordSizingDisabled: true})
 	}
-	s := &server{url: scheme + "://" + ln.Addr().String(), pool: New(&Transport{transport}), first: make(chan net.Conn, 1)}
+	s.pool = New(&Transport{transport}, new(net.Dialer).DialContext, s.handshake)
 	var once sync.Once
 	go func() {
 		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
@@ -65,7 +66,17 @@ func startServer(t *testing.T, scheme, first string) *server {
 	return s
 }
 
-// serve closes the connection instead of answering a request for /hangup, unless that is the connection's first.
+func (s *server) handshake(ctx context.Context, below net.Conn, _ string) (*tls.Conn, error) {
+	conn := tls.Client(below, s.tls)
+	err := conn.HandshakeContext(ctx)
+	if err != nil {
+		below.Close()
+	}
+	return conn, err
+}
+
+// serve never answers /silent. Except for a connection's first request, it closes the connection at /hangup, does not
+// answer /withheld, and sends the query of /late before its answer.
 func (s *server) serve(conn net.Conn, once *sync.Once, first string) {
 	defer s.closed.Add(1)
 	defer conn.Close()
@@ -73,6 +84,18 @@ func (s *server) serve(conn net.Conn, once *sync.Once, first string) {
 		r, err := http.ReadRequest(in)
 		if err != nil || n > 0 && r.URL.Path == "/hangup" {
 			return
+		}
+		switch r.URL.Path {
+		case "/late":
+			if n > 0 {
+				_, _ = io.WriteString(conn, r.URL.Query().Get("body"))
+			}
+		case "/withheld":
+			if n > 0 {
+				continue
+			}
+		case "/silent":
+			continue
 		}
 		answer := ok
 		once.Do(func() { answer = first })
@@ -84,12 +107,22 @@ func (s *server) serve(conn net.Conn, once *sync.Once, first string) {
 	}
 }
 
-func (s *server) send(ctx context.Context, method, path string) (*http.Response, error) {
-	r, err := http.NewRequestWithContext(ctx, method, s.url+path, nil)
-	if err != nil {
-		return nil, err
-	}
-	return s.pool.RoundTrip(r)
+// request is a Request with a timeout for each wait.
+type request struct {
+	ctx     context.Context
+	line    string
+	timeout time.Duration
+}
+
+func (r *request) AppendTo(b []byte) []byte {
+	return append(b, r.line+" HTTP/1.1\r\nHost: s3\r\n\r\n"...)
+}
+func (r *request) Deadline(since, _ time.Time) time.Time { return since.Add(r.timeout) }
+func (r *request) Opening() context.Context              { return nil }
+func (r *request) StartTimer() context.Context           { return r.ctx }
+
+func (s *server) send(ctx context.Context, method, path string) (*Response, error) {
+	return s.pool.Send(ctx, s.url, &request{ctx, method + " " + path, time.Hour})
 }
 
 func (s *server) read(ctx context.Context, method, path string) (string, error) {
@@ -108,6 +141,18 @@ func (s *server) expectRight(t *testing.T, path string, conns int64) {
 	if text, err := s.read(t.Context(), "GET", path); text != "right" || err != nil || s.conns.Load() != conns {
 		t.Errorf("%q and %v with %d connections, want %d", text, err, s.conns.Load(), conns)
 	}
+}
+
+// The body that a server wrongly sends after a HEAD may arrive only after the next request has been written.
+func TestALateBodyDoesNotFailTheNextRequest(t *testing.T) {
+	inBothSchemes(t, func(t *testing.T, start func(string) *server) {
+		for _, body := range []string{"x", "H", "two\nlines\n", "\r\n", strings.Repeat("x", 10_000)} {
+			s := start("HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n")
+			_, err := s.read(t.Context(), "HEAD", "/")
+			testkit.Must(t, err)
+			s.expectRight(t, "/late?body="+url.QueryEscape(body), 2)
+		}
+	})
 }
 
 // Whatever the first response is, the next request gets its own, and on the same connection if that is safe.
@@ -204,19 +249,45 @@ func TestIdleConnectionsAreClosed(t *testing.T) {
 
 func TestAnUnknownCertificateIsRefused(t *testing.T) {
 	s := startServer(t, "https", ok)
-	s.pool.transport.DialTLSContext = new(tls.Dialer).DialContext
+	s.tls.RootCAs = nil
 	_, err := s.read(t.Context(), "GET", "/")
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); !ok {
 		t.Error(err)
 	}
 }
 
-func TestAProxyGetsTheRequests(t *testing.T) {
-	proxy := startServer(t, "http", ok)
-	at, err := url.Parse(proxy.url)
-	testkit.Must(t, err)
-	s := startServer(t, "http", ok)
-	s.pool.transport.Proxy = http.ProxyURL(at)
-	defer s.pool.transport.CloseIdleConnections()
-	s.expectRight(t, "/", 0)
+// postponed leaves a short deadline on the connection, as an earlier request can, and calls answer when that has passed.
+type postponed struct {
+	request
+	answer func()
+	isSet  bool
+}
+
+func (r *postponed) Deadline(since, now time.Time) time.Time {
+	if !r.isSet {
+		r.isSet = true
+		return now.Add(100 * time.Millisecond)
+	}
+	r.answer()
+	return r.request.Deadline(since, now)
+}
+
+// The deadline of one request neither ends the next request on the connection, nor keeps that one from timing out.
+func TestEachRequestHasItsOwnDeadline(t *testing.T) {
+	inBothSchemes(t, func(t *testing.T, start func(string) *server) {
+		s := start(ok)
+		s.expectRight(t, "/", 1)
+		conn := <-s.first
+		answer := sync.OnceFunc(func() { _, _ = io.WriteString(conn, ok) })
+		res, err := s.pool.Send(t.Context(), s.url, &postponed{request{t.Context(), "GET /withheld", time.Hour}, answer, false})
+		testkit.Must(t, err)
+		if text, err := io.ReadAll(res.Body); string(text) != "right" || err != nil {
+			t.Errorf("got %q and %v after an earlier deadline, want right", text, err)
+		}
+		res.Body.Close()
+		_, err = s.pool.Send(t.Context(), s.url, &request{t.Context(), "GET /silent", 300 * time.Millisecond})
+		if !errors.Is(err, ErrSilent) {
+			t.Errorf("got %v from a silent server, want ErrSilent", err)
+		}
+	})
 }

@@ -201,9 +201,9 @@ func (d *direct) sendWithOwnKeys(ctx context.Context, w *object.Write) (*http.Re
 
 // readProbedList parses the body of a 200. A response with an ETag is an object or a website's page, and not a list, so
 // readProbedList returns an empty result for it.
-func readProbedList(res *http.Response, prefix string) (*probed, error) {
+func readProbedList(res *response, prefix string) (*probed, error) {
 	text, err := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes))
-	if err != nil || res.Header.Get("ETag") != "" {
+	if err != nil || res.Header.Get("Etag") != "" {
 		return new(probed), err
 	}
 	var list struct {

@@ -2,10 +2,12 @@ package s3client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -16,10 +18,17 @@ import (
 )
 
 const (
-	// bucketsFor is how long the list of buckets is cached. A request for a bucket that is missing from the list
-	// refreshes the list sooner: as soon as the list is older than bucketsAgain.
-	bucketsFor   = 5 * time.Minute
+	// bucketsFor is how long a bucket in the list of buckets is served without a new list. If the bucket is deleted
+	// meanwhile, S3 refuses the requests itself.
+	bucketsFor = 5 * time.Minute
+	// bucketsAgain is how long a list stays in use for requests that go to S3 even if the list lacks their bucket, and
+	// how long the old names stay in use after ListBuckets has failed.
 	bucketsAgain = 5 * time.Second
+	// listPause is the least time between the starts of two lists, because anybody can make up requests that need one.
+	listPause = 250 * time.Millisecond
+	// headBucketWait is how long Exists waits for HeadBucket before it relies on the list. It is short, because some
+	// programs ask before each read, and the cache can serve their reads while the store is down.
+	headBucketWait = 2 * time.Second
 	// maxNamed limits how many per-bucket Clients are kept by the wildcard Client, which serves all buckets
 	// (object.Every).
 	maxNamed = 1000
@@ -35,12 +44,45 @@ const (
 type every struct {
 	options Options
 	lock    chan struct{} // allows one ListBuckets request at a time
+	begun   atomic.Int64  // the number of lists that have begun
+	next    time.Time     // when listPause ends, on the clock of timers; guarded by lock
+	last    atomic.Pointer[bucketList]
 
 	mu      sync.Mutex
-	names   []string // the bucket names from the last ListBuckets, sorted
-	listed  time.Time
-	failed  time.Time // when ListBuckets last failed; set only until ListBuckets first succeeds
 	clients cache.LRU[string, *Client]
+}
+
+// bucketList is the outcome of one ListBuckets. It is immutable.
+type bucketList struct {
+	number int64    // the value of every.begun when the list began
+	names  []string // sorted; after a failure, those of the last list that succeeded
+	err    error    // set only if no list has succeeded yet
+	failed bool
+	ended  time.Time
+}
+
+// has reports whether the list has a bucket. l may be nil.
+func (l *bucketList) has(bucket string) bool {
+	if l == nil {
+		return false
+	}
+	_, found := slices.BinarySearch(l.names, bucket)
+	return found
+}
+
+// listNeed says which list a request accepts. Each request accepts a list that began after its arrival.
+type listNeed struct {
+	after  int64         // the value of every.begun when the request arrived
+	maxAge time.Duration // an earlier list must be younger than this
+}
+
+// accepts reports whether the request can use l, which may be nil.
+func (n listNeed) accepts(l *bucketList, now time.Time) bool {
+	if l == nil {
+		return false
+	}
+	isRecent := n.maxAge > 0 && l.err == nil && now.Sub(l.ended) < n.maxAge
+	return isRecent || l.number > n.after
 }
 
 func newEvery(o Options) *every {
@@ -59,12 +101,19 @@ func (c *Client) of(ctx context.Context, bucket string, call Call) (*Client, err
 	if c.every == nil || bucket == object.Every {
 		return c, nil
 	}
-	for _, age := range [...]time.Duration{bucketsFor, bucketsAgain} {
-		names, err := c.buckets(ctx, age, call)
+	return c.listed(ctx, bucket, 0, call)
+}
+
+// listed returns the Client for a bucket if S3 lists that bucket. It reports a bucket as missing only if the list began
+// after the call, or is younger than missingFor.
+func (c *Client) listed(ctx context.Context, bucket string, missingFor time.Duration, call Call) (*Client, error) {
+	after := c.every.begun.Load()
+	for _, age := range [...]time.Duration{bucketsFor, missingFor} {
+		l, err := c.buckets(ctx, listNeed{after: after, maxAge: age}, call)
 		if err != nil {
 			return nil, err
 		}
-		if _, ok := slices.BinarySearch(names, bucket); ok {
+		if l.has(bucket) {
 			return c.named(ctx, bucket), nil
 		}
 	}
@@ -77,8 +126,11 @@ func (c *Client) forWrite(ctx context.Context, w *object.Write, call Call) (*Cli
 	if c.every == nil || w.Signed == nil || !w.Signed.AnyBucket {
 		return c.of(ctx, w.Key.Bucket, call)
 	}
-	if w.Key.Bucket == object.Every || !c.every.hasJustFailed(c.now()) {
-		if one, err := c.of(ctx, w.Key.Bucket, call); err == nil {
+	if w.Key.Bucket == object.Every {
+		return c, nil
+	}
+	if !c.every.hasJustFailed(c.now()) {
+		if one, err := c.listed(ctx, w.Key.Bucket, bucketsAgain, call); err == nil {
 			return one, nil
 		}
 	}
@@ -92,9 +144,8 @@ func (c *Client) forWrite(ctx context.Context, w *object.Write, call Call) (*Cli
 // hasJustFailed reports whether the buckets have never been listed, and the last attempt failed less than bucketsAgain
 // ago.
 func (e *every) hasJustFailed(now time.Time) bool {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.names == nil && now.Sub(e.failed) < bucketsAgain
+	l := e.last.Load()
+	return l != nil && l.err != nil && now.Sub(l.ended) < bucketsAgain
 }
 
 // named returns the Client for a single bucket, and creates that Client if necessary.
@@ -124,45 +175,90 @@ func (c *Client) Has(ctx context.Context, bucket string) error {
 	return err
 }
 
-// Buckets returns the names of all buckets that the credentials own. The client must be for object.Every.
-func (c *Client) Buckets(ctx context.Context) ([]string, error) {
-	return c.buckets(ctx, bucketsAgain, Call{})
+// Exists reports whether the credentials own a bucket now. The client must be for object.Every. A listed bucket exists
+// unless HeadBucket gets 404, because the node may lack the right to that request, and the store may be down.
+func (c *Client) Exists(ctx context.Context, bucket string) (bool, error) {
+	one, err := c.listed(ctx, bucket, 0, Call{})
+	if refused, ok := errors.AsType[*object.OriginError](err); ok && refused.Status == http.StatusNotFound {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	limited, cancel := context.WithTimeout(ctx, headBucketWait)
+	defer cancel()
+	status, err := one.headBucket(limited, "")
+	return err != nil || status != http.StatusNotFound, ctx.Err()
 }
 
-// buckets returns the cached bucket names. If they are older than the parameter age, it first sends ListBuckets to
-// refresh them. If the refresh fails, the old names stay in use.
-func (c *Client) buckets(ctx context.Context, age time.Duration, call Call) ([]string, error) {
-	e := c.every
-	known := func() (names []string, fresh bool) {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		return e.names, !e.listed.IsZero() && c.now().Sub(e.listed) < age
-	}
-	if names, fresh := known(); fresh {
-		return names, nil
-	}
-	select {
-	case e.lock <- struct{}{}:
-		defer func() { <-e.lock }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	names, fresh := known()
-	if fresh {
-		return names, nil
-	}
-	latest, err := c.listBuckets(ctx, call)
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if err != nil && names == nil {
-		e.failed = c.now()
+// Buckets returns the sorted names of all buckets that the credentials own now. The client must be for object.Every.
+func (c *Client) Buckets(ctx context.Context) ([]string, error) {
+	need := listNeed{after: c.every.begun.Load(), maxAge: c.every.last.Load().restsFor()}
+	l, err := c.buckets(ctx, need, Call{})
+	if err != nil {
 		return nil, err
 	}
-	if err == nil {
-		e.names = latest
+	return l.names, nil
+}
+
+// restsFor returns how long the names may be used without another attempt, because S3 has failed to list them. l may be
+// nil.
+func (l *bucketList) restsFor() time.Duration {
+	if l != nil && l.failed {
+		return bucketsAgain
 	}
-	e.listed = c.now()
-	return e.names, nil
+	return 0
+}
+
+// buckets returns a list that meets the need, and sends ListBuckets if there is none. The requests that wait meanwhile
+// share the next list.
+func (c *Client) buckets(ctx context.Context, need listNeed, call Call) (*bucketList, error) {
+	e := c.every
+	for {
+		if l := e.last.Load(); need.accepts(l, c.now()) {
+			return l, l.err
+		}
+		select {
+		case e.lock <- struct{}{}:
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+		if pause := c.refresh(ctx, need, call); pause > 0 {
+			select {
+			case <-time.After(pause):
+			case <-ctx.Done():
+			}
+		}
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// refresh sends ListBuckets, unless the last list meets the need. If it is too early for a list, refresh returns how
+// long to wait. The caller has taken every.lock, and refresh releases it.
+func (c *Client) refresh(ctx context.Context, need listNeed, call Call) (pause time.Duration) {
+	e := c.every
+	defer func() { <-e.lock }()
+	last := e.last.Load()
+	if need.accepts(last, c.now()) {
+		return 0
+	}
+	if pause = time.Until(e.next); pause > 0 {
+		return pause
+	}
+	e.next = time.Now().Add(listPause)
+	l := &bucketList{number: e.begun.Add(1)}
+	l.names, l.err = c.listBuckets(ctx, call)
+	l.failed, l.ended = l.err != nil, c.now()
+	if l.failed && ctx.Err() != nil {
+		return 0 // the failure is this request's own, so the others must not share it
+	}
+	if l.failed && last != nil && last.err == nil {
+		l.names, l.err = last.names, nil
+	}
+	e.last.Store(l)
+	return 0
 }
 
 // listBuckets fetches all pages of ListBuckets, and returns the sorted names.

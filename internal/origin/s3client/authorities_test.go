@@ -145,10 +145,10 @@ func TestTLSSessionsAreResumed(t *testing.T) {
 		s3.TLS, s3.Config.ErrorLog = &tls.Config{MaxVersion: version}, log.New(io.Discard, "", 0)
 		s3.StartTLS()
 		defer s3.Close()
-		expect := func(step string, c *Client, via http.RoundTripper, want string) {
+		expect := func(step string, c *Client, via sendWay, want string) {
 			t.Helper()
 			c.Close()
-			if got := handshakeWith(t, via, s3.URL); got != want {
+			if got := handshakeWith(t, c, via, s3.URL); got != want {
 				t.Errorf("%s, %s: got the handshake %s, want %s", tls.VersionName(version), step, got, want)
 			}
 		}
@@ -156,27 +156,31 @@ func TestTLSSessionsAreResumed(t *testing.T) {
 		good := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s3.Certificate().Raw})
 		testkit.Must(t, os.WriteFile(file, good, 0o600))
 		c := connect(t, s3.URL, func(o *Options) { o.CAFile = file })
-		expect("the first read", c, c.http.reads, "full")
-		expect("the second read", c, c.http.reads, "resumed")
-		expect("a list", c, c.http.Transport, "resumed")
+		expect("the first read", c, sendAsRead, "full")
+		expect("the second read", c, sendAsRead, "resumed")
+		expect("a list", c, sendAsList, "resumed")
 
 		other := connect(t, s3.URL, nil)
-		expect("a client without the CA", other, other.http.reads, "refused")
+		expect("a client without the CA", other, sendAsRead, "refused")
 		other.http.TLSClientConfig.RootCAs = s3.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
-		expect("a client without a file", other, other.http.reads, "full")
-		expect("its second read", other, other.http.reads, "resumed")
+		expect("a client without a file", other, sendAsRead, "full")
+		expect("its second read", other, sendAsRead, "resumed")
 
 		testkit.Must(t, os.WriteFile(file, anotherCA(t), 0o600))
-		expect("the CA is removed", c, c.http.reads, "refused")
+		expect("the CA is removed", c, sendAsRead, "refused")
 	}
 }
 
+type sendWay func(*Client, *http.Request) (*response, error)
+
+func sendAsList(c *Client, q *http.Request) (*response, error) { return converted(c.http.RoundTrip(q)) }
+
 // handshakeWith sends a request, and returns the response's header Handshake, or "refused" for an unknown CA.
-func handshakeWith(t *testing.T, via http.RoundTripper, url string) string {
+func handshakeWith(t *testing.T, c *Client, via sendWay, url string) string {
 	t.Helper()
 	r, err := http.NewRequestWithContext(within(t), http.MethodGet, url, nil)
 	testkit.Must(t, err)
-	res, err := via.RoundTrip(r)
+	res, err := via(c, r)
 	if has[x509.UnknownAuthorityError](err) {
 		return "refused"
 	}

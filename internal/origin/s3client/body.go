@@ -3,11 +3,9 @@ package s3client
 import (
 	"fmt"
 	"io"
-	"net/http/httptrace"
-	"time"
+	"syscall"
 
 	"rookery/internal/lib/sockets"
-	"rookery/internal/origin/roundtrip"
 )
 
 // body is a response body that returns exactly the expected number of bytes, or an error.
@@ -16,28 +14,16 @@ type body struct {
 	skip     int64 // bytes to discard before the requested range
 	left     int64
 	exchange *exchange
-	conn     *lenientConn // the connection that the body arrives on; nil if unknown
-	observer httptrace.ClientTrace
-	// isGathered is true if the whole body is in the connection's buffer, so that a read needs no timeout.
-	isGathered bool
+	socket   syscall.RawConn // the socket that the body arrives on; nil if unknown
 }
-
-func (b *body) gotConn(info httptrace.GotConnInfo) { b.conn = sockets.Find[*lenientConn](info.Conn) }
 
 // Unread implements object.Socket.
 func (b *body) Unread() (bytes int64) {
-	if b.conn != nil && b.conn.Socket != nil {
+	if b.socket != nil {
 		// Control fails if the socket is closed, and the result then stays 0.
-		_ = b.conn.Socket.Control(func(fd uintptr) { bytes = int64(sockets.Unread(fd)) })
+		_ = b.socket.Control(func(fd uintptr) { bytes = int64(sockets.Unread(fd)) })
 	}
 	return bytes
-}
-
-// Gather waits until the rest of a short body is in the connection's buffer, for at most limit, and reports whether it
-// is. It must not be called during a Read.
-func (b *body) Gather(limit time.Duration) bool {
-	b.isGathered = b.left == 0 || roundtrip.Gather(b.from, limit)
-	return b.isGathered
 }
 
 func (b *body) Read(p []byte) (int, error) {
@@ -51,9 +37,7 @@ func (b *body) Read(p []byte) (int, error) {
 		}
 	}
 	x := b.exchange
-	if !b.isGathered {
-		x.silence.arm()
-	}
+	x.silence.arm()
 	n, err := b.from.Read(p[:min(int64(len(p)), b.left)])
 	x.silence.disarm()
 	x.receive(n)
@@ -65,7 +49,7 @@ func (b *body) Read(p []byte) (int, error) {
 		return n, nil
 	case x.caller.Err() != nil:
 		return n, x.caller.Err()
-	case x.silenced():
+	case x.silenced(err):
 		return n, fmt.Errorf("origin's body ended %d bytes early: %w: %w", b.left, io.ErrUnexpectedEOF, ErrSilent)
 	}
 	return n, fmt.Errorf("origin's body ended %d bytes early: %w: %s", b.left, io.ErrUnexpectedEOF, err.Error())

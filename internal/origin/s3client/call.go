@@ -16,6 +16,13 @@ type Breaker interface {
 	Opening() context.Context
 }
 
+// Queue reports whether a request is waiting at S3 behind earlier requests.
+type Queue interface {
+	// IsQueued reports whether S3 is still working through earlier requests. The timeout is then extended, up to
+	// LongTimeout, because S3 would carry out the request anyway, and a retry would go to the end of its queue.
+	IsQueued() bool
+}
+
 // Call has the settings of one call of a Client. They apply to every request that the call sends. The zero value is
 // valid.
 type Call struct {
@@ -24,17 +31,10 @@ type Call struct {
 	// most FailoverAfter for each further byte, but its total time is not limited. When the breaker opens, a request
 	// without a response fails as if it had timed out.
 	Failover Breaker
-	// IsQueued reports whether S3 is still working through earlier requests. The timeout is then extended, up to
-	// LongTimeout, because S3 would carry out the request anyway, and a retry would go to the end of its queue.
-	// IsQueued may be nil, and is ignored if Failover is set.
-	IsQueued func() bool
-}
+	// HasNoFailover says that the bucket has other replicas, but they must not answer this request.
+	HasNoFailover bool
+	// Queue may be nil, and is ignored if Failover is set.
+	Queue Queue
 
-// silenceLimit returns how long a request may wait without receiving anything from S3. With Failover, it also arranges
-// for stop to be called when the breaker opens. Call ignore once S3 has responded, to cancel that arrangement.
-func (c *Call) silenceLimit(timeout time.Duration, stop func()) (limit time.Duration, ignore func() bool) {
-	if c.Failover == nil {
-		return timeout, func() bool { return true }
-	}
-	return min(FailoverAfter, timeout), context.AfterFunc(c.Failover.Opening(), stop)
+	isProbe bool // count a HEAD as a probe
 }

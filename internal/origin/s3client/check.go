@@ -88,14 +88,14 @@ func (c *Client) checkWebServer(ctx context.Context) Checked {
 
 // getFirstByte requests the first byte of an object. key is the full key at S3.
 func (c *Client) getFirstByte(ctx context.Context, key string) (checkAnswer, *Fault) {
-	return c.sendCheck(ctx, Call{}, func(ctx context.Context) (*http.Response, error) {
-		return c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: object.Key{Name: key}, To: 1}})
-	})
+	r := c.beginRead(ctx, probeKind, http.MethodGet, object.Fetch{Key: object.Key{Name: key}, To: 1}, Call{})
+	r.name = "" // a check is not charged to an object
+	return r.finishCheck(c.objects.send(r))
 }
 
 // checkAnswer is S3's response to one of the requests that Check sends.
 type checkAnswer struct {
-	header  http.Header
+	header  header
 	refused *object.OriginError // S3's error response; nil if the status is 2xx
 }
 
@@ -112,15 +112,19 @@ func (c *Client) sendCheck(
 	ctx context.Context, call Call, send func(context.Context) (*http.Response, error),
 ) (checkAnswer, *Fault) {
 	ctx, x := c.begin(ctx, probeKind, "", call)
+	return x.finishCheck(converted(send(ctx)))
+}
+
+// finishCheck ends the exchange of a check's request, and returns the results of sendCheck.
+func (x *exchange) finishCheck(res *response, err error) (checkAnswer, *Fault) {
 	defer x.cancel(nil)
-	res, err := send(ctx)
 	if err != nil {
 		return checkAnswer{}, x.checkUnanswered(err)
 	}
 	defer res.Body.Close()
 	answer := checkAnswer{header: res.Header}
 	if res.StatusCode >= http.StatusMultipleChoices {
-		refused, document := c.responses.readRefusal(res)
+		refused, document := x.client.responses.readRefusal(res)
 		answer.refused, err = refused, refused
 		if garageScope.MatchString(refused.Message) { // older versions of Garage name their region only in the document
 			answer.header.Set(bucketRegion, document.region())
@@ -133,7 +137,7 @@ func (c *Client) sendCheck(
 // checkUnanswered ends a check's request that got no response, and returns the Fault that explains why.
 func (x *exchange) checkUnanswered(err error) *Fault {
 	a := x.client.standing.advisor
-	if x.silenced() {
+	if x.silenced(err) {
 		err = ErrSilent
 	}
 	if errors.Is(x.unanswered(err), ErrCredentials) {
@@ -143,7 +147,7 @@ func (x *exchange) checkUnanswered(err error) *Fault {
 }
 
 // warning returns a Fault for a wrong region or clock that the client works around, or nil if there is none.
-func (c *Client) warning(h http.Header) *Fault {
+func (c *Client) warning(h header) *Fault {
 	a := c.standing.advisor
 	if d, ok := c.objects.(*direct); ok && d.inRegion != nil && !d.anyRegion {
 		if region := d.at.Load().region; region != a.o.Region {
@@ -208,6 +212,7 @@ func (c *Client) Probe(ctx context.Context, call Call) error {
 		_, err := c.listBuckets(ctx, call)
 		return err
 	}
-	_, err := c.head(ctx, probeKind, object.Key{Name: ProbeKey}, call)
+	call.isProbe = true
+	_, err := c.Head(ctx, object.Key{Name: ProbeKey}, call)
 	return err
 }

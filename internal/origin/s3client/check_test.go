@@ -267,7 +267,7 @@ func FuzzFaultsAreSafeToShow(f *testing.F) {
 	f.Add(301, "Permanent\x1b[0m", "region, expecting \"<a>\"", "x\ny")
 	f.Fuzz(func(t *testing.T, status int, code, message, region string) {
 		a := advisor{&Options{Replica: Primary, Now: time.Now}}
-		fault := a.ofAnswer(&object.OriginError{Status: status, Code: code, Message: message}, http.Header{bucketRegion: {region}})
+		fault := a.ofAnswer(&object.OriginError{Status: status, Code: code, Message: message}, header{{Name: bucketRegion, Value: region}})
 		if fault == nil {
 			return
 		}

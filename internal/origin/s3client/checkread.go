@@ -51,9 +51,10 @@ func sampledBuckets(ctx context.Context, c *Client) (buckets []*Client) {
 // readSample reads one byte of a listed object, and records the result. It returns false if it finds no object to read,
 // so that the caller should try another bucket.
 func (found *Checked) readSample(ctx context.Context, c *Client) (isDone bool) {
-	keys, err := listSamples(ctx, c)
+	forList, sessionErr := withSessionError(ctx)
+	keys, err := listSamples(forList, c)
 	if err != nil {
-		found.Unreadable = c.faultOfList(err)
+		found.Unreadable = c.faultOfList(err, *sessionErr != nil)
 		return found.Unreadable.IsCertain && found.Unreadable.Cause != WrongBucket
 	}
 	for _, key := range keys {
@@ -63,7 +64,7 @@ func (found *Checked) readSample(ctx context.Context, c *Client) (isDone bool) {
 			found.Unreadable = unanswered
 			return true
 		case e == nil:
-			found.Info = newInfo(&http.Response{Header: get.header}, c.now())
+			found.Info = newInfo(&response{Header: get.header}, c.now())
 			found.Name, _ = c.view.ShownAs(key)
 			fallthrough
 		case e.Status == http.StatusRequestedRangeNotSatisfiable: // an empty object has no first byte
@@ -82,7 +83,8 @@ func (found *Checked) readSample(ctx context.Context, c *Client) (isDone bool) {
 }
 
 // faultOfList returns the fault for a failed list. Most are not certain, because reads need no permission to list.
-func (c *Client) faultOfList(err error) *Fault {
+// isOfSession says that the error is that of CreateSession, without which nothing in a directory bucket can be read.
+func (c *Client) faultOfList(err error, isOfSession bool) *Fault {
 	const cure = "read an object through the node, to see that it may"
 	a := c.standing.advisor
 	e, isResponse := errors.AsType[*object.OriginError](err)
@@ -90,16 +92,21 @@ func (c *Client) faultOfList(err error) *Fault {
 	case errors.Is(err, ErrCredentials) && refusal != nil:
 		return refusal
 	case !isResponse:
-		return a.fault(WrongEndpoint, "S3's list of the bucket is not valid", cure, err.Error())
+		return a.fault(WrongEndpoint, "S3's listing of the bucket is not valid", cure, err.Error())
 	case e.Code == "NoSuchKey": // the store has found a bucket in the host name, and reads the path as a key
-		f := a.fault(WrongEndpoint, "S3 answers a list with NoSuchKey",
+		f := a.fault(WrongEndpoint, "S3 answers a listing with NoSuchKey",
 			"remove the bucket's name from the host in "+a.key("endpoint"), e.Message)
 		f.IsCertain = true
 		return f
+	case e.Status == http.StatusForbidden && a.meaningOf(e) == nil && isOfSession:
+		f := a.fault(WrongCredentials, "S3 denies CreateSession",
+			"allow the credentials s3express:CreateSession on the bucket", e.Message)
+		f.IsCertain = true
+		return f
 	case e.Status == http.StatusForbidden && a.meaningOf(e) == nil:
-		return a.fault(WrongCredentials, "S3 answers 403, which is normal without the right to list", cure, "")
+		return a.fault(WrongCredentials, "S3 answers 403, which is normal without the permission to list", cure, "")
 	}
-	return cmp.Or(a.ofTable(e, nil), a.fault(WrongEndpoint, "a list gets "+symptomOf(e), cure, err.Error()))
+	return cmp.Or(a.ofTable(e, nil), a.fault(WrongEndpoint, "a listing gets "+symptomOf(e), cure, err.Error()))
 }
 
 // listSamples returns up to maxSamples S3 keys from the first page of the bucket's list, with empty objects last. It

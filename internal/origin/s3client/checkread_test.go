@@ -6,6 +6,7 @@ import (
 	"path"
 	"strings"
 	"testing"
+	"time"
 
 	"rookery/internal/object"
 	"rookery/internal/testkit/s3test"
@@ -105,13 +106,13 @@ func TestCheckReadsAListedObject(t *testing.T) {
 
 func TestCheckJudgesAFailedList(t *testing.T) {
 	for want, list := range map[string]http.HandlerFunc{
-		"endpoint: S3 answers a list with NoSuchKey: remove the bucket's name": s3test.Refusing(404, "NoSuchKey", ""),
+		"endpoint: S3 answers a listing with NoSuchKey: remove the bucket's name": s3test.Refusing(404, "NoSuchKey", ""),
 
-		"credentials: Unauthorized":                        revokedAtR2.handler(),
-		"account: UserSuspended":                           s3test.Refusing(403, "UserSuspended", ""),
-		"unreadable: S3 answers 403":                       s3test.Refusing(403, "AccessDenied", "NoSuchKey"),
-		"unreadable: a list gets NotImplemented":           s3test.Refusing(501, "NotImplemented", ""),
-		"unreadable: S3's list of the bucket is not valid": answering(200, "", "an object"),
+		"credentials: Unauthorized":                           revokedAtR2.handler(),
+		"account: UserSuspended":                              s3test.Refusing(403, "UserSuspended", ""),
+		"unreadable: S3 answers 403":                          s3test.Refusing(403, "AccessDenied", "NoSuchKey"),
+		"unreadable: a listing gets NotImplemented":           s3test.Refusing(501, "NotImplemented", ""),
+		"unreadable: S3's listing of the bucket is not valid": answering(200, "", "an object"),
 	} {
 		url := serving(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Query().Has("list-type") {
@@ -120,6 +121,32 @@ func TestCheckJudgesAFailedList(t *testing.T) {
 		})
 		if got := summary(connect(t, url, nil).CheckReads(within(t))); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestCheckFailsWithoutASession(t *testing.T) {
+	const noSession = "credentials: S3 denies CreateSession: allow the credentials s3express:CreateSession"
+	denied := s3test.Refusing(403, "AccessDenied", "Access Denied")
+	granted := func(w http.ResponseWriter, _ *http.Request) { giveSession(w, "T", time.Hour) }
+	for name, c := range map[string]struct {
+		session http.HandlerFunc
+		want    string
+	}{
+		"denied":                {denied, noSession},
+		"denied without a code": {answering(403, "", ""), noSession},
+		"with wrong keys":       {s3test.Refusing(403, "InvalidAccessKeyId", ""), "credentials: InvalidAccessKeyId"},
+		"only the list denied":  {granted, "unreadable: S3 answers 403"},
+	} {
+		url := serving(t, func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Query().Has("session") {
+				c.session(w, r)
+				return
+			}
+			denied(w, r)
+		})
+		if got := summary(connect(t, url, directoryBucket).CheckReads(within(t))); !strings.HasPrefix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }

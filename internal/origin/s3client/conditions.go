@@ -73,7 +73,7 @@ func (c *Client) PrivateSample(ctx context.Context) (_ Sample, ok bool) {
 			if bucket.getSample(ctx, s, false).status() != http.StatusForbidden {
 				continue
 			}
-			if info, err := bucket.head(ctx, probeKind, s.Key, Call{}); err == nil && info.ETag != "" {
+			if info, err := bucket.Head(ctx, s.Key, Call{isProbe: true}); err == nil && info.ETag != "" {
 				s.ETag = info.ETag
 				return s, true
 			}
@@ -94,18 +94,9 @@ func (c *Client) sendSample(ctx context.Context, method string, s Sample, isSign
 	if !isDirect || err != nil {
 		return checkAnswer{}
 	}
-	r := &request{method, object.Fetch{Key: key, IfNoneMatch: s.ETag}}
-	answer, _ := c.sendCheck(ctx, Call{}, func(ctx context.Context) (*http.Response, error) {
-		at := d.at.Load()
-		q := at.request.WithContext(ctx)
-		q.Method, q.URL, q.Header = r.method, d.url(r, at), d.header(r)
-		if isSigned {
-			if err := d.sign(ctx, q, d.signed.Get(payloadHash), at.region); err != nil {
-				return nil, err
-			}
-		}
-		return d.http.Do(q)
-	})
+	r := c.beginRead(ctx, probeKind, method, object.Fetch{Key: key, IfNoneMatch: s.ETag}, Call{})
+	r.name, r.isUnsigned = "", !isSigned // a check is not charged to an object
+	answer, _ := r.finishCheck(d.sendOnce(r, d.at.Load(), acceptPlain))
 	return answer
 }
 

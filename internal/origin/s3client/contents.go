@@ -19,7 +19,7 @@ func (s *scanner) recordListField(text []byte) {
 	if len(s.open) == 2 && string(s.open[1]) == "EncodingType" {
 		s.urlEncoded = string(text) == "url"
 	}
-	if len(s.open) != 3 || string(s.open[1]) != "Contents" {
+	if s.keysOnly || len(s.open) != 3 || string(s.open[1]) != "Contents" {
 		return
 	}
 	switch c := &s.contents[len(s.contents)-1]; string(s.open[2]) {

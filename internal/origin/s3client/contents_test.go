@@ -38,7 +38,7 @@ func TestEntriesOfLists(t *testing.T) {
 		"only common prefixes": {elements: "<CommonPrefixes><Prefix>a/</Prefix></CommonPrefixes><Contents/>"},
 	} {
 		q := &object.Query{List: object.List{URLEncoded: true}}
-		d, err := readDocument([]byte("<ListBucketResult>"+c.elements+"</ListBucketResult>"), q, &object.View{Prefix: c.prefix})
+		d, err := readDocument([]byte("<ListBucketResult>"+c.elements+"</ListBucketResult>"), q, &object.View{Prefix: c.prefix}, false)
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		} else if !slices.Equal(d.Entries, c.want) {
@@ -55,7 +55,7 @@ func BenchmarkListEntries(b *testing.B) {
 			"<Contents><Key>warehouse/events/day%%3D2026-01-01/part-%05d.parquet</Key><LastModified>2026-03-04T05:06:07.000Z"+
 				"</LastModified><ETag>&quot;%032x&quot;</ETag><Size>123456789</Size><StorageClass>STANDARD</StorageClass></Contents>", n, n)
 	}
-	s, err := scan(append(text, "</ListBucketResult>"...))
+	s, err := scan(append(text, "</ListBucketResult>"...), false)
 	if err != nil {
 		b.Fatal(err)
 	}

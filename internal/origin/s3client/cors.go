@@ -3,7 +3,6 @@ package s3client
 import (
 	"context"
 	"net/http"
-	"strings"
 	"sync"
 	"time"
 
@@ -168,9 +167,9 @@ func (c *Client) fetchCORS(ctx context.Context, q object.CORSQuery, name string)
 	return nil, corsFor
 }
 
-func pageFields(h http.Header) (fields []object.Field) {
+func pageFields(h header) (fields []object.Field) {
 	for _, name := range corsFields {
-		if value := strings.Join(h.Values(name), ", "); value != "" && !hasControl(value) {
+		if value := h.Joined(name); value != "" && !hasControl(value) {
 			fields = append(fields, object.Field{Name: name, Value: value})
 		}
 	}
@@ -183,7 +182,7 @@ func (c *Client) sendPreflight(ctx context.Context, q object.CORSQuery, _ string
 	at := d.at.Load()
 	r := at.request.WithContext(ctx)
 	r.Method = http.MethodOptions
-	r.URL = d.url(&request{http.MethodOptions, object.Fetch{Key: object.Key{Name: sampleKey}}}, at)
+	r.URL = at.urlOf(sampleKey)
 	r.Header = http.Header{"Origin": {q.Origin}, "Access-Control-Request-Method": {q.Method}}
 	if q.Headers != "" {
 		r.Header["Access-Control-Request-Headers"] = []string{q.Headers}

@@ -76,6 +76,12 @@ func (k *keys) Retrieve(ctx context.Context) (aws.Credentials, error) {
 	}
 }
 
+func (k *keys) cached() (Credentials, bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return credentialsOf(&k.current), k.areValid() && !k.isRefused
+}
+
 // areValid reports whether requests may use the current credentials. An EC2 instance's credentials count as valid after
 // their expiry, because AWS extends them while its metadata service is down. The caller holds mu.
 func (k *keys) areValid() bool {

@@ -18,6 +18,16 @@ var ErrCredentials = errors.New("S3 refuses this node's credentials")
 // Credentials are the access keys for S3 that the configuration provides. SessionToken may be "".
 type Credentials struct{ AccessKey, SecretKey, SessionToken string }
 
+func credentialsOf(keys *aws.Credentials) Credentials {
+	return Credentials{keys.AccessKeyID, keys.SecretAccessKey, keys.SessionToken}
+}
+
+// keyCache is a source of credentials that can usually provide them without waiting.
+type keyCache interface {
+	// cached returns what Retrieve would return, or false if Retrieve would have to wait.
+	cached() (_ Credentials, isValid bool)
+}
+
 // configured holds the credentials from Options. Renew replaces them.
 type configured struct {
 	keys atomic.Pointer[aws.Credentials]
@@ -38,6 +48,8 @@ func (k *configured) set(c Credentials) {
 // Retrieve returns the latest credentials.
 func (k *configured) Retrieve(context.Context) (aws.Credentials, error) { return *k.keys.Load(), nil }
 
+func (k *configured) cached() (Credentials, bool) { return credentialsOf(k.keys.Load()), true }
+
 // Renew replaces the configured credentials. The Client must have been created with an AccessKey. Every later request
 // to S3 uses the new credentials, even if the request continues a read that began earlier.
 func (c *Client) Renew(keys Credentials) { c.configured.set(keys) }
@@ -47,10 +59,10 @@ func (c *Client) Renew(keys Credentials) { c.configured.set(keys) }
 // more specific error. It returns nil if S3 accepts the GET. The caller should then repeat the HEAD, because the node's
 // credentials or permissions may have changed since the first HEAD.
 func (c *Client) explain(ctx context.Context, key object.Key, err error, call Call) error {
-	var refused *object.OriginError
+	refused, isRefused := errors.AsType[*object.OriginError](err)
 	// The only refusal that an anonymous node gets is a spent cap, so it sends the GET only after it has seen one.
 	isWorthAGet := c.standing.signed || c.standing.hasSpentCap()
-	if !isWorthAGet || !errors.As(err, &refused) || refused.Code != "" {
+	if !isWorthAGet || !isRefused || refused.Code != "" {
 		return err
 	}
 	mayRefuseNode := refused.Status == http.StatusBadRequest || refused.Status == http.StatusUnauthorized ||
@@ -58,16 +70,16 @@ func (c *Client) explain(ctx context.Context, key object.Key, err error, call Ca
 	if !mayRefuseNode {
 		return err
 	}
-	ctx, x := c.begin(ctx, getKind, key.Name, call)
-	defer x.cancel(nil)
-	res, sendErr := c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: key, To: 1}})
+	r := c.beginRead(ctx, getKind, http.MethodGet, object.Fetch{Key: key, To: 1}, call)
+	defer r.cancel(nil)
+	res, sendErr := c.objects.send(r)
 	if sendErr != nil {
-		x.answered(sendErr)
+		r.answered(sendErr)
 		return err
 	}
 	defer res.Body.Close()
 	told := c.responses.refusal(res)
-	x.answered(told)
+	r.answered(told)
 	if errors.Is(told, ErrCredentials) {
 		return told
 	}

@@ -67,7 +67,7 @@ func (v *delivery) run(ctx context.Context) (*object.Written, error) {
 	}
 }
 
-func (v *delivery) roundTrip(ctx context.Context, a *attempt) (*http.Response, error) {
+func (v *delivery) roundTrip(ctx context.Context, a *attempt) (*response, error) {
 	v.x.silence.arm()
 	q, err := v.request(ctx, a)
 	if err != nil {
@@ -77,7 +77,7 @@ func (v *delivery) roundTrip(ctx context.Context, a *attempt) (*http.Response, e
 		q.Header["Expect"] = []string{"100-continue"}
 	}
 	sent := v.now()
-	res, err := withoutUpgrade(v.http.RoundTrip(q))
+	res, err := converted(withoutUpgrade(v.http.RoundTrip(q)))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", v.w.Method, err)
 	}
@@ -94,7 +94,7 @@ func (v *delivery) request(ctx context.Context, a *attempt) (*http.Request, erro
 
 // adapt reports whether a response calls for another attempt, and prepares that attempt. A refusal of Expect also
 // applies to all later writes to the bucket.
-func (v *delivery) adapt(ctx context.Context, res *http.Response) bool {
+func (v *delivery) adapt(ctx context.Context, res *response) bool {
 	if res.StatusCode != http.StatusExpectationFailed || !v.expects {
 		return v.follow(ctx, res)
 	}
@@ -107,7 +107,7 @@ func (v *delivery) adapt(ctx context.Context, res *http.Response) bool {
 // new target. A 302 is never followed, because S3 may send it after completing the write. If the client has signed the
 // request, only a redirect to another region's address is followed, because the client's signature covers the Host
 // header and the path.
-func (v *delivery) follow(ctx context.Context, res *http.Response) bool {
+func (v *delivery) follow(ctx context.Context, res *response) bool {
 	if v.wasRedirect || res.StatusCode == http.StatusFound {
 		return false
 	}
@@ -123,7 +123,7 @@ func (v *delivery) follow(ctx context.Context, res *http.Response) bool {
 	return to != nil
 }
 
-func (v *delivery) finish(res *http.Response, a *attempt) (*object.Written, error) {
+func (v *delivery) finish(res *response, a *attempt) (*object.Written, error) {
 	defer a.end()
 	written, err := v.x.readWritten(res, v.w)
 	if err != nil || written.Body == nil {

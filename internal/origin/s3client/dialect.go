@@ -39,8 +39,9 @@ type byDialect struct {
 	via     Transport
 }
 
-func (b byDialect) send(ctx context.Context, r *request) (*http.Response, error) {
-	return b.dialect.Send(ctx, b.via, r.method, r.Fetch)
+// send leaves the response's Socket nil, because a Dialect may use several connections.
+func (b byDialect) send(r *read) (*response, error) {
+	return converted(b.dialect.Send(r.StartTimer(), b.via, r.method, r.Fetch))
 }
 
 func (b byDialect) probe(ctx context.Context) (*http.Response, error) {

@@ -6,23 +6,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net/http"
 	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
-	"uuid"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/credentials"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
-	"github.com/aws/smithy-go/encoding/httpbinding"
 
 	"rookery/internal/object"
+	"rookery/internal/obs/trace"
 	"rookery/internal/origin/roundtrip"
 )
 
@@ -43,7 +39,7 @@ type direct struct {
 	credentials aws.CredentialsProvider // nil: requests are not signed
 	signer      *v4.Signer
 	readSigner  readSigner
-	plainForm   *plainForm // nil if no read can use the fast path in plainread.go
+	fixedFields fixedFields
 
 	at            atomic.Pointer[target]
 	service       string      // the AWS service name in the credential scope of signatures
@@ -60,7 +56,7 @@ type direct struct {
 
 	// countRepeated counts a request whose response was dropped, because the request had to be repeated with another
 	// Accept-Encoding.
-	countRepeated func(r *request)
+	countRepeated func(r *read)
 
 	front front
 
@@ -78,7 +74,7 @@ func newSender(ctx context.Context, client *s3.Client, o *Options, via connectio
 		if d := newDirect(client.Options(), sample(ctx, client, o.Bucket, "")); d != nil {
 			d.http, d.pool = wire{via.Transport}, via.reads
 			d.now, d.log = o.Now, o.Log.With("bucket", o.Name, "replica", o.Replica)
-			d.countRepeated = func(r *request) { o.Used(o.Name, "", usageOfRepeated(r)) }
+			d.countRepeated = func(r *read) { o.Used(o.Name, "", usageOfRepeated(r)) }
 			if client.Options().BaseEndpoint == nil {
 				d.inRegion = func(ctx context.Context, region string) *target {
 					return targetOf(sample(ctx, client, o.Bucket, region), region)
@@ -147,7 +143,7 @@ func newDirect(o s3.Options, sample *http.Request) *direct {
 			d.plain[name] = values
 		}
 	}
-	d.plainForm = newPlainForm(d.signed, d.plain)
+	d.fixedFields = newFixedFields(d.signed, d.plain)
 	d.at.Store(at)
 	return d
 }
@@ -159,7 +155,7 @@ func targetOf(sample *http.Request, region string) *target {
 		return nil
 	}
 	return &target{
-		region: region,
+		region: region, host: hostOf(sample.URL.Scheme, cmp.Or(sample.Host, sample.URL.Host)),
 		request: &http.Request{
 			Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, Host: sample.Host,
 			URL: &url.URL{
@@ -173,97 +169,61 @@ func targetOf(sample *http.Request, region string) *target {
 
 // send sends the request, and repeats it once if the response shows that another URL or another Accept-Encoding is
 // needed.
-func (d *direct) send(ctx context.Context, r *request) (*http.Response, error) {
-	at, encodings := d.at.Load(), d.front.encodings()
-	res, err := d.once(ctx, r, at, encodings)
+func (d *direct) send(r *read) (*response, error) {
+	at, encoding := d.at.Load(), d.front.encoding()
+	res, err := d.sendOnce(r, at, encoding)
 	if err != nil {
 		return nil, err
 	}
-	if to := d.redirected(ctx, res, r.Key.Name, at); to != nil {
+	if to := d.redirected(r.caller, res, r.Key.Name, at); to != nil {
 		drop(res)
 		at = to
-		if res, err = d.once(ctx, r, at, encodings); err != nil {
+		if res, err = d.sendOnce(r, at, encoding); err != nil {
 			return nil, err
 		}
 	}
-	if acceptsGzip := slices.Equal(encodings, acceptGzip); d.front.mayHaveChanged(res, acceptsGzip) {
-		return d.asStored(ctx, r, at, res, acceptsGzip)
+	if acceptsGzip := encoding == acceptGzip; d.front.mayHaveChanged(res, acceptsGzip) {
+		return d.retryWithOtherEncoding(r, at, res, acceptsGzip)
 	}
 	return res, nil
 }
 
-func (d *direct) once(ctx context.Context, r *request, at *target, encodings []string) (*http.Response, error) {
-	sent := d.now()
-	res, err := d.sendPlain(ctx, r, at, encodings)
-	if res == nil && err == nil {
-		res, err = d.sendAny(ctx, r, at, encodings)
-	}
-	if err != nil {
+// sendOnce sends one HTTP request for a read. encoding is the value of Accept-Encoding.
+func (d *direct) sendOnce(r *read, at *target, encoding string) (res *response, err error) {
+	r.readRoute = readRoute{direct: d, at: at, encoding: encoding}
+	if err := r.prepare(); err != nil {
 		return nil, err
 	}
-	d.correct(res.Header, sent)
+	if d.pool.IsDirect(at.request) {
+		span := r.startSpan()
+		res, err = d.pool.Send(r.caller, at.request.URL, r)
+		res, err = checkPooled(span, res, err)
+	} else {
+		res, err = roundtrip.ViaNetHTTP(r.StartTimer(), r.sendByProxy)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s object: %w", r.method, err)
+	}
+	d.correct(res.Header, r.start)
 	if r.method == http.MethodGet && isPartOfObject(res) {
 		res.StatusCode = http.StatusPartialContent
 	}
 	return res, nil
 }
 
-// sendAny sends a read with net/http and the SDK's signer. It handles the reads that the fast path, sendPlain, cannot.
-func (d *direct) sendAny(ctx context.Context, r *request, at *target, encodings []string) (*http.Response, error) {
-	q := at.request.WithContext(ctx)
-	q.Method, q.URL, q.Header = r.method, d.url(r, at), d.header(r)
-	if err := d.complete(q, at.region, encodings); err != nil {
-		return nil, err
+// checkPooled does for a result of the pool what wire.Do does for one of net/http: it turns a 407 into an error, and
+// records the result in span, which may be nil.
+func checkPooled(span *trace.Span, res *response, err error) (*response, error) {
+	if err == nil && res.StatusCode == http.StatusProxyAuthRequired {
+		res.Body.Close()
+		res, err = nil, errProxyRefuses
 	}
-	res, err := wire{d.pool}.Do(q)
 	if err != nil {
-		return nil, fmt.Errorf("%s object: %w", r.method, err)
+		span.End(err)
+	} else if span != nil {
+		res.Body = traceResponse(span, res.StatusCode, res.Body)
 	}
-	return res, nil
-}
-
-// complete signs a request without a body, and then adds the header fields that are not signed.
-func (d *direct) complete(q *http.Request, region string, encodings []string) error {
-	err := d.sign(q.Context(), q, d.signed.Get(payloadHash), region)
-	maps.Copy(q.Header, d.plain)
-	q.Header[invocation], q.Header[acceptEncoding] = []string{uuid.NewV4().String()}, encodings
-	return err
-}
-
-// url returns the object's URL. S3 expects the name to be escaped exactly once, and the path not to be cleaned.
-func (d *direct) url(r *request, at *target) *url.URL {
-	u := *at.request.URL
-	if !at.exact {
-		u.Path += r.Key.Name
-		u.RawPath += httpbinding.EscapePath(r.Key.Name, false)
-	}
-	var query []string
-	if part := r.part(); part != 0 {
-		query = append(query, "partNumber="+strconv.Itoa(part))
-	}
-	if r.Key.Version != "" {
-		query = append(query, "versionId="+url.QueryEscape(r.Key.Version))
-	}
-	u.RawQuery = strings.Join(query, "&")
-	return &u
-}
-
-// header returns the header fields of a read that the signature must cover.
-func (d *direct) header(r *request) http.Header {
-	// 14 fields are enough for a signed request. A larger capacity would double the size of the map.
-	h := make(http.Header, 14)
-	maps.Copy(h, d.signed)
-	for _, f := range [...]struct{ name, value string }{
-		{"If-Match", r.IfMatch}, {"If-None-Match", r.IfNoneMatch}, {"Range", r.ranged()},
-	} {
-		if f.value != "" {
-			h[f.name] = []string{f.value}
-		}
-	}
-	if r.IsWhole() {
-		h[checksumMode] = []string{enabled}
-	}
-	return h
+	return res, err
 }
 
 // clockOfS3 returns the estimated time on S3's clock, for use in signatures.
@@ -272,7 +232,7 @@ func (d *direct) clockOfS3() time.Time { return d.now().Add(time.Duration(d.skew
 // correct updates the estimate of S3's clock from a response's Date header, as the SDK does. The node signs with this
 // estimate, because a signature is valid for only 15 minutes. correct ignores very slow responses. It also ignores
 // responses with an Age header, which come from a cache.
-func (d *direct) correct(h http.Header, sent time.Time) {
+func (d *direct) correct(h header, sent time.Time) {
 	now := d.now()
 	if d.credentials == nil || d.skewless || h.Get("Age") != "" || now.Sub(sent) > 15*time.Minute {
 		return

@@ -29,9 +29,10 @@ const shortObjectBytes = 160
 
 var errDocument = errors.New("not a document of S3")
 
-// readDocument parses the response to a query, and rewrites it with the names that clients see.
-func readDocument(text []byte, q *object.Query, view *object.View) (*object.Document, error) {
-	s, err := scan(text)
+// readDocument parses the response to a query, and rewrites it with the names that clients see. With
+// skipsEntries, it parses only the key of each listed object, and returns no entries.
+func readDocument(text []byte, q *object.Query, view *object.View, skipsEntries bool) (*object.Document, error) {
+	s, err := scan(text, skipsEntries)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +42,8 @@ func readDocument(text []byte, q *object.Query, view *object.View) (*object.Docu
 	if view.Prefix != "" && q.IsList() && object.IsDirectoryName(view.Bucket) {
 		text = withoutOwnFolder(text)
 	}
-	return &object.Document{Text: text, Entries: s.entries(view)}, nil
+	size := object.CompressedPageBytes(len(s.keys), func(i int) []byte { return s.text[s.keys[i].from:s.keys[i].to] })
+	return &object.Document{Text: text, Entries: s.entries(view), CompressedBytes: size}, nil
 }
 
 // rewrite returns a copy of the document with the names that clients see. It replaces the keys. It also replaces each
@@ -124,6 +126,7 @@ type scanner struct {
 
 	leaf       int        // the offset just after the latest start tag
 	contents   []contents // the objects of a list
+	keysOnly   bool       // the other fields of listed objects are skipped, and contents stays empty
 	urlEncoded bool       // the list's EncodingType says that its keys are URL-encoded
 }
 
@@ -134,12 +137,15 @@ type span struct {
 }
 
 // scan parses a document.
-func scan(text []byte) (*scanner, error) {
+func scan(text []byte, keysOnly bool) (*scanner, error) {
 	if !utf8.Valid(text) {
 		return nil, fmt.Errorf("%w: not UTF-8", errDocument)
 	}
 	objects := min(len(text)/shortObjectBytes, object.MaxListKeys)
-	s := &scanner{text: text, keys: make([]span, 0, objects+4), contents: make([]contents, 0, objects)}
+	s := &scanner{text: text, keys: make([]span, 0, objects+4), keysOnly: keysOnly}
+	if !keysOnly {
+		s.contents = make([]contents, 0, objects)
+	}
 	if err := s.document(); err != nil {
 		return nil, fmt.Errorf("%w: %w, at byte %d", errDocument, err, s.at)
 	}
@@ -218,7 +224,7 @@ func (s *scanner) begin(rest []byte) error {
 		return nil
 	}
 	s.open, s.leaf = append(s.open, name), s.at
-	if len(s.open) == 2 && string(name) == "Contents" {
+	if len(s.open) == 2 && string(name) == "Contents" && !s.keysOnly {
 		s.contents = append(s.contents, contents{})
 	}
 	if spans, isListed := s.spans(); spans != nil {
@@ -233,13 +239,25 @@ func (s *scanner) close(rest []byte) error {
 	if end < 0 {
 		return fmt.Errorf("%.40s ends nothing", rest)
 	}
-	if spans, _ := s.spans(); spans != nil {
+	spans, isListed := s.spans()
+	if spans != nil {
 		(*spans)[len(*spans)-1].to = s.at
 	}
 	s.recordListField(s.text[s.leaf:s.at])
 	s.open = s.open[:len(s.open)-1]
-	s.at += end + 1
+	if s.at += end + 1; isListed && s.keysOnly && string(s.open[1]) == "Contents" {
+		s.skipContents()
+	}
 	return nil
+}
+
+// skipContents moves to the end tag of a Contents element, unless other text before it resembles that tag.
+func (s *scanner) skipContents() {
+	const begin, end = "</Co", "ntents" // the search is quick because the other tags seldom have an n
+	rest := s.text[s.at:]
+	if n := bytes.Index(rest, []byte(end)); n >= 0 && bytes.HasSuffix(rest[:n], []byte(begin)) {
+		s.at += n - len(begin)
+	}
 }
 
 // spans returns the slice (s.names or s.keys) that records the position of the current element's text. It returns nil

@@ -116,6 +116,34 @@ func TestListsOutsideOfThePrefixAreRefused(t *testing.T) {
 	}
 }
 
+// Skipping the fields of listed objects changes neither the text nor the check of the prefix.
+func TestSkippedEntriesGiveTheSameDocument(t *testing.T) {
+	view, q := &object.View{Name: "ours", Prefix: "p/"}, *anyList
+	q.List = object.List{Prefix: "p/a"}
+	for _, frame := range []string{
+		"<Contents><Key>%s</Key><ETag>e</ETag><Size>1</Size></Contents>",
+		"<Contents><Size>1</Size><Key>%s</Key></Contents >",
+		"<Contents>\n <Key>%s</Key>\n <Owner><DisplayName>Contents</DisplayName></Owner>\n</Contents>\n",
+		"<Contents><Key>%s/Contents</Key><!-- <Contents> --></Contents>",
+		"<CommonPrefixes><Prefix>%s/</Prefix></CommonPrefixes><Contents><Key>p/a</Key></Contents>",
+	} {
+		for middle, isGood := range map[string]bool{"p/a2": true, "p/b": false, "q/a": false} {
+			text := fmt.Appendf(nil, "<ListBucketResult>"+frame+frame+frame+"<Name>b</Name></ListBucketResult>", "p/a1", middle, "p/a3")
+			whole, _ := readDocument(text, &q, view, false)
+			got, err := readDocument(text, &q, view, true)
+			if (err == nil) != isGood {
+				t.Fatalf("%s: got the error %v, want one: %t", text, err, !isGood)
+			}
+			if isGood && (string(got.Text) != string(whole.Text) || got.CompressedBytes != whole.CompressedBytes || got.Entries != nil) {
+				t.Errorf("got %+v, want %+v without entries", got, whole)
+			}
+			if _, err := readDocument(text[:len(text)-40], &q, view, true); err == nil {
+				t.Errorf("%s: a truncated list was accepted", text)
+			}
+		}
+	}
+}
+
 // If encoding/xml accepts the input too, the output must be the same to it except for the bucket's name.
 func FuzzRewrite(f *testing.F) {
 	f.Add("<ListBucketResult><Name>x</Name><Contents><Key>&lt;</Key></Contents></ListBucketResult>")
@@ -249,7 +277,7 @@ func TestNamesWithoutThePrefix(t *testing.T) {
 
 // rewrite returns the text of readDocument.
 func rewrite(text []byte, q *object.Query, view *object.View) ([]byte, error) {
-	d, err := readDocument(text, q, view)
+	d, err := readDocument(text, q, view, false)
 	if err != nil {
 		return nil, err
 	}

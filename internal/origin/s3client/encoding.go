@@ -1,7 +1,6 @@
 package s3client
 
 import (
-	"context"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -11,11 +10,8 @@ import (
 
 const acceptEncoding = "Accept-Encoding"
 
-// These are the values that the node sends in Accept-Encoding. The slices must not be modified.
-var (
-	acceptGzip  = []string{"gzip"}
-	acceptPlain = []string{"identity"}
-)
+// These are the values that the node sends in Accept-Encoding.
+const acceptGzip, acceptPlain = "gzip", "identity"
 
 // front records how a front end, such as a proxy in front of S3, treats Accept-Encoding. S3 itself ignores that header,
 // and returns objects as they were stored. Front ends differ. Proxies compress uncompressed objects if the request
@@ -32,7 +28,7 @@ type front struct {
 	variesAnyway, isVagueAnyway atomic.Bool
 }
 
-func (f *front) encodings() []string {
+func (f *front) encoding() string {
 	if f.prefersPlain.Load() {
 		return acceptPlain
 	}
@@ -40,7 +36,7 @@ func (f *front) encodings() []string {
 }
 
 // mayHaveChanged reports whether a front end may have compressed or decompressed the stored object.
-func (f *front) mayHaveChanged(res *http.Response, acceptsGzip bool) bool {
+func (f *front) mayHaveChanged(res *response, acceptsGzip bool) bool {
 	switch {
 	case res.StatusCode != http.StatusOK:
 		return false
@@ -55,39 +51,37 @@ func (f *front) mayHaveChanged(res *http.Response, acceptsGzip bool) bool {
 
 // isVague reports whether a response lacks a length or a strong ETag, which suggests that a proxy in front of S3 has
 // changed the body.
-func isVague(res *http.Response) bool {
-	etag := res.Header.Get("ETag")
+func isVague(res *response) bool {
+	etag := res.Header.Get("Etag")
 	return res.ContentLength < 0 || !object.StrongETag(etag) || strings.HasSuffix(etag, `-gzip"`)
 }
 
 // looksUnpacked reports whether a front end may have decompressed the response.
-func looksUnpacked(res *http.Response) bool {
+func looksUnpacked(res *response) bool {
 	return res.Header.Get("Content-Encoding") == "" && isVague(res)
 }
 
 // looksPacked reports whether a front end may have compressed the response. Such a front end leaves at least one sign:
 // it omits the length, changes the ETag as RFC 9110 §8.8.3.3 requires, or sends Vary: Accept-Encoding.
-func looksPacked(res *http.Response) bool {
+func looksPacked(res *response) bool {
 	encoding := res.Header.Get("Content-Encoding")
 	if encoding == "" || encoding == "identity" || res.Header.Get("X-Goog-Stored-Content-Encoding") != "" {
 		return false
 	}
-	return isVague(res) ||
-		strings.Contains(strings.ToLower(strings.Join(res.Header.Values("Vary"), ",")), "accept-encoding")
+	return isVague(res) || strings.Contains(strings.ToLower(res.Header.Joined("Vary")), "accept-encoding")
 }
 
-// asStored repeats a request with the opposite Accept-Encoding (gzip instead of identity, or the reverse), and returns
-// the response that has the object's bytes as they are stored. Later requests use the encoding that has worked.
-func (d *direct) asStored(
-	ctx context.Context, r *request, at *target, first *http.Response, acceptedGzip bool,
-) (*http.Response, error) {
+// retryWithOtherEncoding repeats a request with the opposite Accept-Encoding (gzip instead of identity, or the
+// reverse), and returns the response that has the object's bytes as they are stored. Later requests use the encoding
+// that has worked.
+func (d *direct) retryWithOtherEncoding(r *read, at *target, first *response, acceptedGzip bool) (*response, error) {
 	other := acceptGzip
 	if acceptedGzip {
 		other = acceptPlain
 	}
 	first.Body.Close()
 	d.countRepeated(r)
-	second, err := d.once(ctx, r, at, other)
+	second, err := d.sendOnce(r, at, other)
 	if err != nil || second.StatusCode >= http.StatusMultipleChoices {
 		return second, err
 	}
@@ -101,14 +95,14 @@ func (d *direct) asStored(
 	second.Body.Close()
 	d.countRepeated(r)
 	if acceptedGzip {
-		return d.once(ctx, r, at, acceptGzip)
+		return d.sendOnce(r, at, acceptGzip)
 	}
-	return d.once(ctx, r, at, acceptPlain)
+	return d.sendOnce(r, at, acceptPlain)
 }
 
 // choose compares two responses for the same object, and returns the response that has the bytes as they are stored.
 // plain answers a request that did not accept gzip, and packed answers a request that accepted gzip.
-func (f *front) choose(plain, packed *http.Response) *http.Response {
+func (f *front) choose(plain, packed *response) *response {
 	hasLostLength := plain.ContentLength < 0 && packed.ContentLength >= 0
 	isUnpacked := looksUnpacked(plain) && (hasLostLength || !isVague(packed))
 	f.prefersPlain.Store(!isUnpacked)

@@ -17,6 +17,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/roundtrip"
 )
 
 // maxErrorBytes is how much of an error document is read.
@@ -25,7 +26,7 @@ const maxErrorBytes = 64 << 10
 // refusal converts S3's error response into an error, and returns nil for a 2xx. It reads an error's body to the end,
 // so that the connection can be reused. The error for a redirect also wraps object.ErrBroken: the sender has already
 // followed all permitted redirects, so a redirect that gets here cannot be followed.
-func (k *responseChecker) refusal(res *http.Response) error {
+func (k *responseChecker) refusal(res *response) error {
 	if res.StatusCode >= 200 && res.StatusCode < 300 {
 		k.standing.works()
 		return nil
@@ -47,13 +48,15 @@ func (k *responseChecker) refusal(res *http.Response) error {
 	return refused
 }
 
-// readRefusal reads an error response to its end, and parses it. document is empty if the body has no XML error
+// readRefusal reads an error response to its end, and parses it. The document is empty if the body has no XML error
 // document.
-func (k *responseChecker) readRefusal(res *http.Response) (refused *object.OriginError, document errorDocument) {
-	refused = &object.OriginError{
-		Status:     res.StatusCode,
-		Message:    http.StatusText(res.StatusCode),
-		RetryAfter: retryAfter(res.Header, k.now()),
+func (k *responseChecker) readRefusal(res *response) (*object.OriginError, errorDocument) {
+	refused := &object.OriginError{
+		Status:  res.StatusCode,
+		Message: http.StatusText(res.StatusCode),
+	}
+	if value := res.Header.Get("Retry-After"); value != "" {
+		refused.RetryAfter = retryAfter(value, k.now())
 	}
 	if res.Header.Get("X-Amz-Delete-Marker") == "true" {
 		refused.DeleteMarker, refused.LastModified = true, lastModified(res.Header)
@@ -61,6 +64,10 @@ func (k *responseChecker) readRefusal(res *http.Response) (refused *object.Origi
 			refused.Version = version
 		}
 	}
+	if res.Body == http.NoBody {
+		return refused, errorDocument{}
+	}
+	var document errorDocument
 	text, err := readError(res)
 	if err == nil && xml.Unmarshal(text, &document) == nil {
 		refused.Code, refused.Message = document.Code, document.Message
@@ -71,7 +78,7 @@ func (k *responseChecker) readRefusal(res *http.Response) (refused *object.Origi
 
 // refusalInSDK returns the error response in an error of the SDK, and its header. It returns nil if there is none, or
 // if the response is that of a source of credentials, such as STS.
-func refusalInSDK(err error) (*object.OriginError, http.Header) {
+func refusalInSDK(err error) (*object.OriginError, header) {
 	answer, ok := errors.AsType[*smithyhttp.ResponseError](err)
 	if !ok || answer.HTTPStatusCode() == 0 || errors.Is(err, ErrCredentials) {
 		return nil, nil
@@ -80,12 +87,12 @@ func refusalInSDK(err error) (*object.OriginError, http.Header) {
 	if said, ok := errors.AsType[smithy.APIError](err); ok {
 		refused.Code, refused.Message = said.ErrorCode(), said.ErrorMessage()
 	}
-	return refused, answer.Response.Header
+	return refused, roundtrip.HeaderOf(answer.Response.Header)
 }
 
 // readError reads the body of an error response, and decompresses it if necessary. The node's requests accept gzip, so
 // a proxy in front of S3 may have compressed the body.
-func readError(res *http.Response) ([]byte, error) {
+func readError(res *response) ([]byte, error) {
 	text, err := io.ReadAll(io.LimitReader(res.Body, maxErrorBytes))
 	if err != nil || res.Header.Get("Content-Encoding") != "gzip" || len(text) == 0 {
 		return text, err
@@ -99,7 +106,7 @@ func readError(res *http.Response) ([]byte, error) {
 
 // elsewhereMessage returns the error message for a redirect. The message tells the operator which configuration keys to
 // set.
-func elsewhereMessage(h http.Header, endpoint string) string {
+func elsewhereMessage(h header, endpoint string) string {
 	return fmt.Sprintf("The bucket is elsewhere: region %q, endpoint %q, Location %q. Set s3.region and s3.endpoint.",
 		h.Get(bucketRegion), endpoint, h.Get("Location"))
 }
@@ -160,8 +167,7 @@ func noName() error {
 }
 
 // retryAfter parses Retry-After, seconds or a date (RFC 9110 §10.2.3), and returns seconds from now.
-func retryAfter(h http.Header, now time.Time) int {
-	v := h.Get("Retry-After")
+func retryAfter(v string, now time.Time) int {
 	if n, ok := parseDigits(v); ok {
 		return int(min(n, int64(time.Hour/time.Second)))
 	}

@@ -7,24 +7,27 @@ import (
 
 	"rookery/internal/lib/lazyctx"
 	"rookery/internal/object"
+	"rookery/internal/origin/roundtrip"
 )
 
-// ErrSilent is the cause with which a request is cancelled when the origin sends nothing for too long.
-var ErrSilent = errors.New("origin was silent for too long")
+// ErrSilent is the cause with which a request ends when the origin sends nothing for too long.
+var ErrSilent = roundtrip.ErrSilent
 
 // exchange tracks one request and its response, until the end of the body.
 type exchange struct {
-	call    Call
-	caller  context.Context
-	request lazyctx.Context // is canceled with the caller's context, or when S3 is silent for too long
+	call   Call
+	caller context.Context
+	// limited ends with the caller's context, or when the timer or the breaker gives up on S3. A read on an open
+	// connection of the pool does not use it.
+	limited lazyctx.Context
 	silence silence
-	// ignore detaches the request from the replica's circuit breaker. After the call, the request is no longer canceled
-	// when the breaker opens.
-	ignore func() bool
-	client *Client
-	kind   kind
-	name   string // the object's name as clients see it; "" if there is no object
-	start  time.Time
+	opening context.Context // ends when the replica's breaker opens; nil without Call.Failover
+	// ignoreBreaker keeps the breaker from canceling limited. It is set by StartTimer, and may be nil.
+	ignoreBreaker func() bool
+	client        *Client
+	kind          kind
+	name          string // the object's name as clients see it; "" if there is no object
+	start         time.Time
 	// reply describes a read or a query for Options.Explain; nil for other requests.
 	reply       *object.Reply
 	cause       object.Cause // why the request was sent; set by answered, or earlier by a check
@@ -40,20 +43,48 @@ type exchange struct {
 // begin starts an exchange. name is the S3 key that the request concerns, or "". The request must be sent with the
 // returned context.
 func (c *Client) begin(ctx context.Context, k kind, name string, call Call) (context.Context, *exchange) {
-	name, _ = c.view.ShownAs(name)
-	x := &exchange{client: c, kind: k, name: name, start: c.now(), caller: ctx, call: call}
-	x.request.Init(ctx)
-	giveUp := func() { x.cancel(ErrSilent) }
-	x.silence.limit, x.ignore = call.silenceLimit(c.timeout, giveUp)
-	x.silence.start(&call, c.longTimeout, giveUp)
-	return &x.request, x
+	x := new(exchange)
+	x.init(ctx, c, k, name, call)
+	return x.StartTimer(), x
 }
 
-// cancel ends the request. cause is nil unless the request has failed.
-func (x *exchange) cancel(cause error) { x.request.Cancel(cause) }
+func (x *exchange) init(ctx context.Context, c *Client, k kind, name string, call Call) {
+	x.name, _ = c.view.ShownAs(name)
+	x.client, x.kind, x.start, x.caller, x.call = c, k, c.now(), ctx, call
+	x.limited.Init(ctx)
+	x.silence.init(&call, c.timeout, c.longTimeout)
+	if call.Failover != nil {
+		x.opening = call.Failover.Opening()
+	}
+}
 
-// silenced reports whether the request was canceled because the origin sent nothing for too long.
-func (x *exchange) silenced() bool { return errors.Is(context.Cause(&x.request), ErrSilent) }
+// StartTimer returns a context that ends when S3 has been silent for too long, or when the breaker opens. It is needed
+// for each wait that a connection's deadline cannot limit. Only the first call starts the timer.
+func (x *exchange) StartTimer() context.Context {
+	if x.silence.timer != nil {
+		return &x.limited
+	}
+	giveUp := func() { x.cancel(ErrSilent) }
+	x.silence.startTimer(giveUp)
+	if x.opening != nil {
+		x.ignoreBreaker = context.AfterFunc(x.opening, giveUp)
+	}
+	return &x.limited
+}
+
+// Deadline implements roundtrip.Request.
+func (x *exchange) Deadline(since, now time.Time) time.Time { return x.silence.deadline(since, now) }
+
+// Opening implements roundtrip.Request.
+func (x *exchange) Opening() context.Context { return x.opening }
+
+// cancel ends the request. cause is nil unless the request has failed.
+func (x *exchange) cancel(cause error) { x.limited.Cancel(cause) }
+
+// silenced reports whether the request has failed with err because the origin sent nothing for too long.
+func (x *exchange) silenced(err error) bool {
+	return errors.Is(err, ErrSilent) || errors.Is(context.Cause(&x.limited), ErrSilent)
+}
 
 // unanswered ends an exchange that got no response, and returns the error for the caller.
 func (x *exchange) unanswered(err error) error {
@@ -63,7 +94,7 @@ func (x *exchange) unanswered(err error) error {
 	case errors.Is(err, ErrCredentials): // no credentials were found
 		err = x.client.standing.refuse(x.client.standing.advisor.noCredentials(err), "")
 	case !has[*object.OriginError](err): // the OriginError of a Dialect stays as it is
-		err = sendError(err, x.silenced())
+		err = sendError(err, x.silenced(err))
 	}
 	x.answered(err)
 	x.cancel(nil)
@@ -73,13 +104,16 @@ func (x *exchange) unanswered(err error) error {
 // answered records the request in the metrics and reports it to Options.Used. Call it once the response header has been
 // checked. The response body may still be unread.
 func (x *exchange) answered(err error) {
-	x.silence.leaveQueue()
-	x.silence.disarm()
-	x.ignore()
+	x.silence.beginBody()
+	if x.ignoreBreaker != nil {
+		x.ignoreBreaker()
+	}
 	if refused, ok := errors.AsType[*object.OriginError](err); ok && refused.Unsent {
 		return
 	}
-	x.client.count.request(x.kind, err, x.client.now().Sub(x.start))
+	now := x.client.now()
+	x.client.count.request(x.kind, err, now.Sub(x.start))
+	x.client.standing.contact.note(err, now)
 	x.countAccess(err)
 	x.client.standing.noteOutage(err)
 	name := x.name

@@ -97,7 +97,7 @@ func has[E error](err error) bool {
 }
 
 // ofAnswer returns the fault that an error response indicates, or nil if the error only concerns the object.
-func (a advisor) ofAnswer(e *object.OriginError, h http.Header) *Fault {
+func (a advisor) ofAnswer(e *object.OriginError, h header) *Fault {
 	if f := a.ofTable(e, h); f != nil {
 		return f
 	}
@@ -118,7 +118,7 @@ func (a advisor) ofAnswer(e *object.OriginError, h http.Header) *Fault {
 }
 
 // ofTable returns the fault that the table of errors has for an error response, or nil if it has none.
-func (a advisor) ofTable(e *object.OriginError, h http.Header) *Fault {
+func (a advisor) ofTable(e *object.OriginError, h header) *Fault {
 	m := a.meaningOf(e)
 	if m == nil {
 		return nil
@@ -175,7 +175,7 @@ func (a advisor) credentialsCure() string {
 const notableSkew = 5 * time.Minute
 
 // skew returns how far this machine's clock is ahead of S3's; 0 if the response does not show it.
-func (a advisor) skew(h http.Header) time.Duration {
+func (a advisor) skew(h header) time.Duration {
 	theirs, err := parseDate(h.Get("Date"))
 	if err != nil || h.Get("Age") != "" {
 		return 0
@@ -216,7 +216,7 @@ func (d *errorDocument) text(element string) string {
 }
 
 // expectedRegion returns the bucket's region according to an error response, or "" if the response names no region.
-func expectedRegion(e *object.OriginError, h http.Header) string {
+func expectedRegion(e *object.OriginError, h header) string {
 	if found := expecting.FindStringSubmatch(e.Message); found != nil && strings.Contains(e.Message, "region") {
 		return found[1]
 	}

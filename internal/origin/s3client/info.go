@@ -1,6 +1,7 @@
 package s3client
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -8,23 +9,29 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/net/http/httpguts"
+
 	"rookery/internal/object"
 )
 
-// ours lists the header fields that are left out of Info.Header: fields that Info stores separately, fields that
-// describe the server or a single response, and hop-by-hop fields (RFC 9110 §7.6.1). All other fields are kept, because
-// the cache may derive an object's tags from them. The gateway passes only known fields to clients.
-var ours = map[string]bool{
-	"Content-Length": true, "Content-Range": true, "Accept-Ranges": true, "Etag": true, "Last-Modified": true,
-	"Date": true, "Server": true, "Via": true, "Alt-Svc": true, "Set-Cookie": true,
-	"Strict-Transport-Security": true, "X-Amz-Request-Id": true, "X-Amz-Id-2": true,
-	"Connection": true, "Keep-Alive": true, "Proxy-Connection": true, "Proxy-Authenticate": true,
-	"Proxy-Authentication-Info": true, "Te": true, "Trailer": true, "Transfer-Encoding": true, "Upgrade": true,
+// isLeftOut reports whether a header field is left out of Info.Header. That is true of fields that Info stores
+// separately, fields that describe the server or a single response, and hop-by-hop fields (RFC 9110 §7.6.1). All other
+// fields are kept, because the cache may derive an object's tags from them. The gateway passes only known fields to
+// clients.
+func isLeftOut(name string) bool {
+	switch name {
+	case "Content-Length", "Content-Range", "Accept-Ranges", "Etag", "Last-Modified", "Age",
+		"Date", "Server", "Via", "Alt-Svc", "Set-Cookie", "Strict-Transport-Security", "X-Amz-Request-Id", "X-Amz-Id-2",
+		"Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authentication-Info",
+		"Te", "Trailer", "Transfer-Encoding", "Upgrade":
+		return true
+	}
+	return strings.HasPrefix(name, "Access-Control-")
 }
 
 // newInfo creates an object's info (its size and headers) from a 200 response. It sorts the headers by name, because
 // net/http does not preserve the order in which the origin sent different fields.
-func newInfo(res *http.Response, sent time.Time) *object.Info {
+func newInfo(res *response, sent time.Time) *object.Info {
 	info := &object.Info{
 		Size:         res.ContentLength,
 		ETag:         res.Header.Get("Etag"),
@@ -36,21 +43,21 @@ func newInfo(res *http.Response, sent time.Time) *object.Info {
 	} else {
 		info.Version = object.OnlyVersion()
 	}
-	named := connectionNames(res.Header)
+	fields := make([]object.Field, 0, 16) // on the stack, so that the Info gets a slice of the exact size
 	if date := res.Header.Get("Date"); res.Header.Get("Expires") != "" && date != "" && !hasControl(date) {
-		info.Header = append(info.Header, object.Field{Name: "Date", Value: date}) // Expires is relative to Date
+		fields = append(fields, object.Field{Name: "Date", Value: date}) // Expires is relative to Date
 	}
-	for name, values := range res.Header {
-		if name == "Age" || ours[name] || strings.HasPrefix(name, "Access-Control-") || slices.Contains(named, name) {
+	hopByHop := []string{res.Header.Joined("Connection")}
+	for _, f := range res.Header {
+		if isLeftOut(f.Name) || httpguts.HeaderValuesContainsToken(hopByHop, f.Name) {
 			continue
 		}
-		for _, v := range values {
-			if v, keep := valueOf(name, v); keep {
-				info.Header = append(info.Header, object.Field{Name: name, Value: v})
-			}
+		if value, keep := valueOf(f.Name, f.Value); keep {
+			fields = append(fields, object.Field{Name: f.Name, Value: value})
 		}
 	}
-	info.Header, info.Validated = aged(info.Header, res.Header, sent)
+	fields, info.Validated = applyAge(fields, res.Header, sent)
+	info.Header = append(info.Header, fields...)
 	slices.SortStableFunc(info.Header, func(a, b object.Field) int { return strings.Compare(a.Name, b.Name) })
 	return info
 }
@@ -63,10 +70,10 @@ func checkInfoSize(info *object.Info) error {
 	return nil
 }
 
-// aged accounts for the Age header of a response that has come from another cache. It appends the Age to fields. It
-// also returns the time from which freshness is measured: the time of the request minus the Age (RFC 9111 §4.2.3). aged
-// uses only the first value of Age, and ignores an invalid value (§5.1).
-func aged(fields []object.Field, h http.Header, sent time.Time) ([]object.Field, time.Time) {
+// applyAge accounts for the Age header of a response that has come from another cache. It appends the Age to fields. It
+// also returns the time from which freshness is measured: the time of the request minus the Age (RFC 9111 §4.2.3).
+// applyAge uses only the first value of Age, and ignores an invalid value (§5.1).
+func applyAge(fields []object.Field, h header, sent time.Time) ([]object.Field, time.Time) {
 	first, _, _ := strings.Cut(h.Get("Age"), ",")
 	age, ok := object.DeltaSeconds(strings.TrimSpace(first))
 	if !ok || age == 0 {
@@ -85,16 +92,21 @@ var renewedFields = []string{
 
 // notModified converts a 304 response into an *object.NotModified, which carries the header fields that the 304
 // updates.
-func notModified(h http.Header, sent time.Time) error {
-	e := &object.NotModified{ETag: h.Get("Etag"), LastModified: lastModified(h)}
+func notModified(h header, sent time.Time) error {
+	e := &object.NotModified{
+		ETag: h.Get("Etag"), LastModified: lastModified(h), VersionID: h.Get(object.VersionIDField),
+	}
 	for _, name := range renewedFields {
-		for _, v := range h[name] {
-			if v, keep := valueOf(name, v); keep {
+		for _, f := range h {
+			if f.Name != name {
+				continue
+			}
+			if v, keep := valueOf(name, f.Value); keep {
 				e.Header = append(e.Header, object.Field{Name: name, Value: v})
 			}
 		}
 	}
-	e.Header, e.Validated = aged(e.Header, h, sent)
+	e.Header, e.Validated = applyAge(e.Header, h, sent)
 	return e
 }
 
@@ -122,17 +134,6 @@ func withoutCORS(vary string) string {
 	return strings.Join(kept, ", ")
 }
 
-// connectionNames returns the field names that the Connection header lists. These fields are hop-by-hop.
-func connectionNames(h http.Header) []string {
-	var names []string
-	for _, v := range h.Values("Connection") {
-		for name := range strings.SplitSeq(v, ",") {
-			names = append(names, http.CanonicalHeaderKey(strings.TrimSpace(name)))
-		}
-	}
-	return names
-}
-
 // hasControl reports whether v contains a character that is not allowed in a field value (RFC 9110
 // §5.5) and could end the line when the header is written again.
 func hasControl(v string) bool {
@@ -142,8 +143,13 @@ func hasControl(v string) bool {
 	})
 }
 
+var errNoDate = errors.New("no date")
+
 // parseDate parses an HTTP date. It falls back to http.ParseTime, which also accepts slightly malformed dates.
 func parseDate(text string) (time.Time, error) {
+	if text == "" { // the parsers would allocate an error for each layout
+		return time.Time{}, errNoDate
+	}
 	if at, ok := object.ParseDate(text); ok {
 		return at, nil
 	}
@@ -151,7 +157,7 @@ func parseDate(text string) (time.Time, error) {
 }
 
 // lastModified returns the time in the Last-Modified header, or the zero time if the header is missing or invalid.
-func lastModified(h http.Header) time.Time {
+func lastModified(h header) time.Time {
 	t, err := parseDate(h.Get("Last-Modified"))
 	if err != nil {
 		return time.Time{}

@@ -11,11 +11,12 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/roundtrip"
 )
 
 // TestHeadersThatNoClientMaySee includes headers that a server with net/http could not send.
 func TestHeadersThatNoClientMaySee(t *testing.T) {
-	res := &http.Response{ContentLength: 7, Header: http.Header{
+	res := &response{ContentLength: 7, Header: roundtrip.HeaderOf(http.Header{
 		"X-Kept":        {"one", "tab\there", "latin \xe9"},
 		"X-Split":       {"a\r\nSet-Cookie: b", "fine"},
 		"X-Nul":         {"a\x00b"},
@@ -24,7 +25,7 @@ func TestHeadersThatNoClientMaySee(t *testing.T) {
 		"Connection":    {"close, x-listed", "X-Also"},
 		"X-Also":        {"1"},
 		"Last-Modified": {"yesterday"},
-	}}
+	})}
 	info := newInfo(res, time.Time{})
 	want := []object.Field{
 		{Name: "X-Kept", Value: "one"},
@@ -72,7 +73,7 @@ func TestAgeOfTheOriginsAnswer(t *testing.T) {
 	for age, want := range map[string]time.Duration{
 		"0": 0, "7": 7 * time.Second, "7, 9": 7 * time.Second, "-1": 0, "1.5": 0, "old": 0, "": 0,
 	} {
-		info := newInfo(&http.Response{Header: http.Header{"Age": {age}}}, sent)
+		info := newInfo(&response{Header: header{{Name: "Age", Value: age}}}, sent)
 		if got := sent.Sub(info.Validated); got != want || (info.Get("Age") != "") != (want > 0) {
 			t.Errorf("Age %q: %v, kept as %q", age, got, info.Get("Age"))
 		}
@@ -81,12 +82,12 @@ func TestAgeOfTheOriginsAnswer(t *testing.T) {
 
 // CORS fields from S3 are not kept: they belong to a single answer, and the node's requests have no Origin.
 func TestCORSOfTheOriginIsNotKept(t *testing.T) {
-	h := http.Header{
+	h := roundtrip.HeaderOf(http.Header{
 		"Access-Control-Allow-Origin": {"*"}, "Access-Control-Allow-Credentials": {"true"}, "Access-Control-Expose-Headers": {"ETag"},
 		"Vary": {"Origin, Access-Control-Request-Headers, Access-Control-Request-Method", "origin,Accept-Encoding , X"}, "Etag": {`"e"`},
-	}
+	})
 	want := []object.Field{{Name: "Vary", Value: "Accept-Encoding, X"}}
-	if info := newInfo(&http.Response{Header: h}, time.Time{}); !slices.Equal(info.Header, want) {
+	if info := newInfo(&response{Header: h}, time.Time{}); !slices.Equal(info.Header, want) {
 		t.Errorf("kept %q, want %q", info.Header, want)
 	}
 	var told *object.NotModified

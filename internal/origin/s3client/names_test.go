@@ -182,7 +182,7 @@ func TestNoRequestNamesItsOperation(t *testing.T) {
 			t.Fatal(err)
 		}
 		got.Body.Close()
-		res, err := bySDK{c.sdk, "b"}.send(within(t), &request{http.MethodGet, fetch})
+		res, err := bySDK{c.sdk, "b"}.send(c.beginRead(within(t), getKind, http.MethodGet, fetch, Call{}))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
 	"rookery/internal/lib/cache"
+	"rookery/internal/object"
 )
 
 const (
@@ -101,7 +102,11 @@ func (c *Client) headBucket(ctx context.Context, account string) (status int, er
 		return 0, x.unanswered(err)
 	}
 	out.Body.Close()
-	x.answered(nil)
+	if out.StatusCode >= http.StatusInternalServerError {
+		x.answered(&object.OriginError{Status: out.StatusCode})
+	} else {
+		x.answered(nil)
+	}
 	return out.StatusCode, nil
 }
 

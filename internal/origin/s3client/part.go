@@ -19,18 +19,18 @@ var errPartIgnored = fmt.Errorf("%w: a 200 for one of several parts", object.Err
 
 // partByGet returns the info of a part from the header of a GET, and discards the body.
 func (c *Client) partByGet(ctx context.Context, key object.Key, call Call) (*object.Info, error) {
-	ctx, x := c.begin(ctx, getKind, key.Name, call)
-	defer x.cancel(nil)
-	res, err := c.objects.send(ctx, &request{http.MethodGet, object.Fetch{Key: key}})
+	r := c.beginRead(ctx, getKind, http.MethodGet, object.Fetch{Key: key}, call)
+	defer r.cancel(nil)
+	res, err := c.objects.send(r)
 	if err != nil {
-		return nil, x.unanswered(err)
+		return nil, r.unanswered(err)
 	}
 	defer res.Body.Close()
-	info, err := c.responses.partHead(res, key.Part, x.start)
+	info, err := c.responses.partHead(res, key.Part, r.start)
 	if err == nil {
 		err = checkInfoSize(info)
 	}
-	x.answered(err)
+	r.answered(err)
 	return info, err
 }
 
@@ -38,7 +38,7 @@ func (c *Client) partByGet(ctx context.Context, key object.Key, call Call) (*obj
 // upload. The info's size is the size of the part. Its header keeps Content-Range, which gives the part's offset in the
 // object. Checksums are dropped, since they cover only the part. An S3 without support for parts responds with a 200
 // for the whole object, which is a correct response for part 1.
-func (k *responseChecker) partHead(res *http.Response, part int, sent time.Time) (*object.Info, error) {
+func (k *responseChecker) partHead(res *response, part int, sent time.Time) (*object.Info, error) {
 	if err := k.refusal(res); err != nil {
 		if refused, ok := errors.AsType[*object.OriginError](err); ok &&
 			refused.Status == http.StatusRequestedRangeNotSatisfiable {
@@ -71,7 +71,7 @@ func (k *responseChecker) partHead(res *http.Response, part int, sent time.Time)
 
 // isEmptyObject reports whether a 206 describes an empty object. No valid Content-Range exists for that case, so MinIO
 // sends "bytes 0--1/0" or omits the field.
-func isEmptyObject(res *http.Response) bool {
+func isEmptyObject(res *response) bool {
 	contentRange := res.Header.Get("Content-Range")
 	return res.StatusCode == http.StatusPartialContent && res.ContentLength == 0 &&
 		(contentRange == "" || strings.HasSuffix(contentRange, "/0"))

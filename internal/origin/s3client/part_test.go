@@ -59,7 +59,7 @@ func TestOnlyPartOfAnEmptyObject(t *testing.T) {
 		"": true, "bytes 0--1/0": true, "bytes 0-0/0": true, "bytes */0": true, "bytes 0--1/10": false,
 	} {
 		s := script(t, 0, s3test.Meta{}, nil)
-		res := &http.Response{StatusCode: http.StatusPartialContent, Header: http.Header{"Content-Range": {contentRange}}}
+		res := &response{StatusCode: http.StatusPartialContent, Header: header{{Name: "Content-Range", Value: contentRange}}}
 		info, err := s.responses.partHead(res, 1, time.Time{})
 		if (err == nil) != isEmpty || isEmpty && (info.Size != 0 || info.Get("Content-Range") != "") {
 			t.Errorf("%q: %+v, %v", contentRange, info, err)

@@ -32,7 +32,7 @@ func (c *Client) Permit(ctx context.Context, w *object.Write, call Call) (*objec
 		return nil, err
 	}
 	ctx, x := c.begin(ctx, permissionKind, w.Key.Name, call)
-	res, err := c.followingRegion(ctx, func() (*http.Response, error) { //nolint:bodyclose // permission closes it
+	res, err := c.followingRegion(ctx, func() (*http.Response, error) {
 		q, err := signedRequest(ctx, w, d.at.Load(), http.NoBody)
 		if err != nil {
 			return nil, err
@@ -47,7 +47,7 @@ func (c *Client) Permit(ctx context.Context, w *object.Write, call Call) (*objec
 
 // permission converts S3's response to a request that a client has signed into an object.Permission. If the result has
 // an Object, the caller must close that Object's body. Otherwise permission closes the response itself.
-func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Permission, err error) {
+func (x *exchange) permission(res *response, w *object.Write) (_ *object.Permission, err error) {
 	c := x.client
 	if res.StatusCode != http.StatusNotModified {
 		err = c.responses.refusalOfClient(res)
@@ -56,7 +56,7 @@ func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Pe
 	isOnlyRequest := isShort || c.isOther || w.Signed.IsUncached
 	x.bringsObject = w.Signed.WantsObject && res.StatusCode < http.StatusMultipleChoices && isOnlyRequest
 	x.answered(err)
-	p := &object.Permission{Status: res.StatusCode, ETag: res.Header.Get("ETag"), IsOfOtherBucket: c.isOther}
+	p := &object.Permission{Status: res.StatusCode, ETag: res.Header.Get("Etag"), IsOfOtherBucket: c.isOther}
 	p.LastModified, p.VersionID = lastModified(res.Header), res.Header.Get("X-Amz-Version-Id")
 	if err == nil && w.Signed.WantsObject {
 		p.Object = x.objectIn(res)
@@ -75,24 +75,24 @@ func (x *exchange) permission(res *http.Response, w *object.Write) (_ *object.Pe
 }
 
 // addHeader gives a permission the header fields of a 2xx, or the caching fields of a 304.
-func (x *exchange) addHeader(p *object.Permission, res *http.Response) {
+func (x *exchange) addHeader(p *object.Permission, res *response) {
 	if res.StatusCode != http.StatusNotModified {
 		p.Shown, p.MayBeRecoded = newInfo(res, x.start), looksPacked(res) || looksUnpacked(res)
 		return
 	}
-	p.CacheControl, p.Expires = strings.Join(res.Header.Values("Cache-Control"), ", "), res.Header.Get("Expires")
+	p.CacheControl, p.Expires = res.Header.Joined("Cache-Control"), res.Header.Get("Expires")
 }
 
 // objectIn returns the object's bytes and info from S3's response to a request that a client has signed. It returns nil
 // if the response does not give the object's size or the offset of the bytes.
-func (x *exchange) objectIn(res *http.Response) *object.Fetched {
+func (x *exchange) objectIn(res *response) *object.Fetched {
 	const appended = "X-Amz-Transfer-Encoding"
 	// The SDK for Java asks S3 to append an MD5 to the body. Leave out these bytes, which are not part of the object.
 	if res.Header.Get(appended) == "append-md5" {
 		res.ContentLength -= md5.Size
 		res.Header.Del(appended)
 	}
-	got := &object.Fetched{ETag: res.Header.Get("ETag"), Length: res.ContentLength, Size: res.ContentLength}
+	got := &object.Fetched{ETag: res.Header.Get("Etag"), Length: res.ContentLength, Size: res.ContentLength}
 	from, to, size, isRange := parseContentRange(res.Header.Get("Content-Range"))
 	if isRange {
 		got.Offset, got.Length, got.Size = from, to-from, size
@@ -119,7 +119,7 @@ func (x *exchange) objectIn(res *http.Response) *object.Fetched {
 // refusalOfClient converts S3's refusal of a request that a client has signed into an error, and returns nil for a 2xx.
 // Such a refusal says nothing about the node's credentials. The error keeps all the details that S3 gives for the
 // client.
-func (k *responseChecker) refusalOfClient(res *http.Response) error {
+func (k *responseChecker) refusalOfClient(res *response) error {
 	if res.StatusCode >= 200 && res.StatusCode < 300 {
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"sync"
 
 	"rookery/internal/lib/cache"
@@ -20,8 +19,8 @@ const maxRefusedETags = 1000
 // errPrecondition is a 412 that does not name another version.
 var errPrecondition = fmt.Errorf("%w: status 412 to If-Match", object.ErrGone)
 
-func mayBeCurrent(res *http.Response, etag string) bool {
-	shown := res.Header.Get("ETag")
+func showsNoOtherETag(res *response, etag string) bool {
+	shown := res.Header.Get("Etag")
 	return shown == "" || shown == etag
 }
 
@@ -72,9 +71,9 @@ func (c *Client) getRefused(ctx context.Context, f object.Fetch, gone error, cal
 
 // correctRangeStart corrects the Content-Range of such a version, which begins at 0 although the body has the requested
 // bytes. It does so only if the range's end, the total and the Content-Length fit the request exactly.
-func correctRangeStart(res *http.Response, f object.Fetch, size int64) {
-	wrong, lines := fmt.Sprintf("bytes 0-%d/%d", f.To-1, size), res.Header["Content-Range"]
-	if len(lines) == 1 && lines[0] == wrong && res.ContentLength == f.To-f.From {
-		lines[0] = fmt.Sprintf("bytes %d-%d/%d", f.From, f.To-1, size)
+func correctRangeStart(res *response, f object.Fetch, size int64) {
+	wrong := fmt.Sprintf("bytes 0-%d/%d", f.To-1, size)
+	if res.Header.Joined("Content-Range") == wrong && res.ContentLength == f.To-f.From {
+		res.Header.Set("Content-Range", fmt.Sprintf("bytes %d-%d/%d", f.From, f.To-1, size))
 	}
 }

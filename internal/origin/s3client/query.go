@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -37,7 +38,7 @@ func (c *Client) Query(ctx context.Context, q object.Query, call Call) (*object.
 		return c.query(ctx, &q, x)
 	}
 	document, err := c.query(x.silence.allowLong(ctx, c.longTimeout), &q, x)
-	if err != nil && x.silenced() {
+	if err != nil && x.silenced(err) {
 		err = fmt.Errorf("%w: %w", object.ErrSlowList, err)
 	}
 	return document, err
@@ -51,6 +52,10 @@ func (c *Client) query(ctx context.Context, q *object.Query, x *exchange) (*obje
 	}
 	defer res.Body.Close()
 	document, err := c.checkQuery(res, q, x)
+	isObject := errors.Is(err, object.ErrBroken) && res.Header.Get("Etag") != "" // S3's documents have no ETag
+	if isObject && q.Operation == object.GetObjectAttributes {
+		err = &object.OriginError{Status: http.StatusNotImplemented, Code: "NotImplemented", Message: noAttributes}
+	}
 	if x.caller.Err() != nil {
 		err = x.caller.Err()
 	}
@@ -59,6 +64,8 @@ func (c *Client) query(ctx context.Context, q *object.Query, x *exchange) (*obje
 	x.cancel(nil)
 	return document, err
 }
+
+const noAttributes = "The store lacks GetObjectAttributes, and has sent the object instead."
 
 func kindOf(o object.Operation) kind {
 	switch o {
@@ -83,7 +90,7 @@ var passedOn = []string{"Last-Modified", "X-Amz-Delete-Marker", "X-Amz-Version-I
 
 // checkQuery checks S3's response to a query, and reads its XML document. In the document, it replaces S3's names with
 // the names that clients see.
-func (c *Client) checkQuery(res *http.Response, q *object.Query, x *exchange) (*object.Document, error) {
+func (c *Client) checkQuery(res *response, q *object.Query, x *exchange) (*object.Document, error) {
 	if err := c.responses.refusal(res); err != nil {
 		return nil, err
 	}
@@ -94,7 +101,9 @@ func (c *Client) checkQuery(res *http.Response, q *object.Query, x *exchange) (*
 		return nil, err
 	}
 	var room []byte
-	if x.kind == listKind && (res.ContentLength < 0 || res.ContentLength > usualDocumentBytes/8) {
+	if size := res.ContentLength; 0 <= size && size <= usualDocumentBytes/8 {
+		room = make([]byte, 0, size+bytes.MinRead)
+	} else if x.kind == listKind {
 		buffer := documentBuffers.Get().(*[usualDocumentBytes]byte)
 		defer documentBuffers.Put(buffer) // readDocument copies the bytes that it keeps
 		room = buffer[:0]
@@ -103,20 +112,25 @@ func (c *Client) checkQuery(res *http.Response, q *object.Query, x *exchange) (*
 	if err != nil {
 		return nil, err
 	}
-	d, err := readDocument(text, q, &c.view.View)
+	skips := x.call.SkipsEntries
+	d, err := readDocument(text, q, &c.view.View, skips != nil && skips())
 	if err != nil {
 		if failed := errorAfter200(text); failed != nil {
 			return nil, failed
 		}
 		return nil, fmt.Errorf("%w: %w", object.ErrBroken, err)
 	}
-	d.Validated = x.start
+	d.Validated, d.Header = x.start, passedOnOf(res)
+	return d, nil
+}
+
+func passedOnOf(res *response) (fields []object.Field) {
 	for _, name := range passedOn {
 		if v := res.Header.Get(name); v != "" && !hasControl(v) {
-			d.Header = append(d.Header, object.Field{Name: name, Value: v})
+			fields = append(fields, object.Field{Name: name, Value: v})
 		}
 	}
-	return d, nil
+	return fields
 }
 
 // usualDocumentBytes is large enough for a full page of a list, unless its names are long.
@@ -138,7 +152,7 @@ func (x *exchange) appendAll(text []byte, from io.Reader) ([]byte, error) {
 			return nil, fmt.Errorf("%w: a document of more than %d bytes", object.ErrBroken, object.MaxDocumentBytes)
 		case err == io.EOF:
 			return text, nil
-		case x.silenced():
+		case x.silenced(err):
 			return nil, fmt.Errorf("a document after %d bytes: %w: %w", len(text), io.ErrUnexpectedEOF, ErrSilent)
 		case err != nil:
 			return nil, fmt.Errorf("a document after %d bytes: %w: %s", len(text), io.ErrUnexpectedEOF, err.Error())

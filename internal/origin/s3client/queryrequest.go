@@ -12,6 +12,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/roundtrip"
 )
 
 // queryRequest is the GET for a query (S3 API reference).
@@ -90,13 +91,15 @@ func (d *direct) getURL(ctx context.Context, target *url.URL, header http.Header
 	q := at.request.WithContext(ctx)
 	q.Method, q.URL, q.Header = http.MethodGet, target, d.signed.Clone()
 	maps.Copy(q.Header, header)
-	if err := d.complete(q, at.region, acceptPlain); err != nil {
+	if err := d.sign(ctx, q, d.signed.Get(payloadHash), at.region); err != nil {
 		return nil, err
 	}
+	maps.Copy(q.Header, d.plain)
+	q.Header[invocation], q.Header[acceptEncoding] = []string{string(appendInvocationID(nil))}, []string{acceptPlain}
 	res, err := d.http.Do(q)
 	if err != nil {
 		return nil, fmt.Errorf("GET: %w", err)
 	}
-	d.correct(res.Header, sent)
+	d.correct(roundtrip.HeaderOf(res.Header), sent)
 	return res, nil
 }

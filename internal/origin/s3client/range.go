@@ -12,7 +12,7 @@ import (
 
 // fetchedRange checks the response to a GET for which Fetch.Range was set, and converts the response into a Fetched. It
 // returns an error if the response does not give the object's size.
-func fetchedRange(res *http.Response, r object.Range, sent time.Time) (*object.Fetched, error) {
+func fetchedRange(res *response, r object.Range, sent time.Time) (*object.Fetched, error) {
 	size := res.ContentLength
 	if res.StatusCode != http.StatusOK {
 		_, _, size, _ = parseContentRange(res.Header.Get("Content-Range"))
@@ -22,7 +22,7 @@ func fetchedRange(res *http.Response, r object.Range, sent time.Time) (*object.F
 		// The range is unsatisfiable, but an S3 that ignores Range still responds with a 200. Use none of the body.
 		from, to = 0, 0
 	}
-	f := &object.Fetched{ETag: res.Header.Get("ETag"), Offset: from, Length: to - from, Size: size}
+	f := &object.Fetched{ETag: res.Header.Get("Etag"), Offset: from, Length: to - from, Size: size}
 	isUsableWhole := res.StatusCode == http.StatusOK && from <= maxSkipped
 	isPart := res.StatusCode == http.StatusPartialContent
 	if isUsable := isUsableWhole || isPart; size < 0 || !isUsable {

@@ -1,6 +1,7 @@
 package s3client
 
 import (
+	"bytes"
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
@@ -10,12 +11,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
-// readSigner signs the reads of sendPlain with Signature Version 4. The SDK's signer gives the same result, but is
-// slower because it first converts each request into canonical form. Safe for concurrent use.
+// readSigner signs reads with Signature Version 4. The SDK's signer gives the same result, but is slower because it
+// needs an http.Request. Safe for concurrent use.
 type readSigner struct {
 	last atomic.Pointer[signingKey]
 }
@@ -23,64 +22,106 @@ type readSigner struct {
 // signingScope holds the inputs from which a signing key is derived.
 type signingScope struct{ secret, date, region, service string }
 
+// signingKey signs the requests of one second.
 type signingKey struct {
-	of   signingScope
-	text string    // the credential scope, as it appears in the Authorization header
-	macs sync.Pool // HMACs (hash.Hash) that are initialized with the key
+	of              signingScope
+	second          int64      // in Unix time
+	timestamp       string     // the same second, as it appears in X-Amz-Date
+	credentialScope string     // as it appears in the Authorization header
+	macs            *sync.Pool // HMACs (hash.Hash) that are initialized with the key
 }
 
-// signedField is a header field with its name in lower case, and without blanks in its value.
+// signedParts holds the parts of a read, other than header fields, that its signature covers.
+type signedParts struct {
+	method, payloadHash string
+	target              []byte // the path and the query, in canonical form
+}
+
+// signedField is a header field with its name in lower case.
 type signedField struct{ name, value string }
 
+// keyFor returns the key for a request at a given time. It sets scope.date itself.
+func (s *readSigner) keyFor(scope signingScope, now time.Time) *signingKey {
+	last := s.last.Load()
+	if last != nil && last.second == now.Unix() {
+		if scope.date = last.of.date; scope == last.of {
+			return last
+		}
+	}
+	k := &signingKey{of: scope, second: now.Unix(), timestamp: now.UTC().Format("20060102T150405Z")}
+	if k.of.date = k.timestamp[:8]; last != nil && last.of == k.of {
+		k.credentialScope, k.macs = last.credentialScope, last.macs
+	} else {
+		k.derive()
+	}
+	s.last.Store(k)
+	return k
+}
+
+// derive sets k.credentialScope and k.macs for the key's scope.
+func (k *signingKey) derive() {
+	parts, key := []string{k.of.date, k.of.region, k.of.service, "aws4_request"}, []byte("AWS4"+k.of.secret)
+	for _, part := range parts {
+		mac := hmac.New(sha256.New, key)
+		mac.Write([]byte(part))
+		key = mac.Sum(nil)
+	}
+	k.credentialScope = strings.Join(parts, "/")
+	k.macs = &sync.Pool{New: func() any { return hmac.New(sha256.New, key) }}
+}
+
 // appendSigned signs a read. It appends the signed header fields and the Authorization field to head, which holds the
-// request as encoded so far.
-func (s *readSigner) appendSigned(
-	head []byte, r *plainRead, keys *aws.Credentials, scope signingScope, now time.Time,
-) []byte {
-	stamp := now.UTC().Format("20060102T150405Z")
-	fields := append(r.fields, signedField{"x-amz-date", stamp}) //nolint:gocritic // r has room, and is not used again
+// request as encoded so far. It changes the slice fields.
+func (k *signingKey) appendSigned(head []byte, r signedParts, fields []signedField, keys *Credentials) []byte {
+	fields = append(fields, signedField{"x-amz-date", k.timestamp})
 	if keys.SessionToken != "" {
 		fields = append(fields, signedField{"x-amz-security-token", keys.SessionToken})
 	}
 	slices.SortFunc(fields, func(a, b signedField) int { return strings.Compare(a.name, b.name) })
 	head = appendFields(head, fields)
 
-	text, names := make([]byte, 0, 1024), make([]byte, 0, 160)
-	text = appendAll(append(appendAll(text, r.method, "\n"), r.path...), "\n\n") // the query string is empty
-	for _, f := range fields {
-		text, names = appendAll(text, f.name, ":", f.value, "\n"), appendAll(names, ";", f.name)
-	}
-	sum := sha256.Sum256(appendAll(append(append(text, '\n'), names[1:]...), "\n", r.payloadHash))
-
-	scope.secret, scope.date = keys.SecretAccessKey, stamp[:8]
-	key := s.keyFor(scope)
-	head = appendAll(head, "Authorization: AWS4-HMAC-SHA256 Credential=", keys.AccessKeyID, "/", key.text)
-	head = appendAll(append(appendAll(head, ", SignedHeaders="), names[1:]...), ", Signature=")
-	// Use the spare capacity of head as scratch space. A local buffer would escape to the heap through the hash's
-	// methods.
-	toSign := hex.AppendEncode(appendAll(head[len(head):], "AWS4-HMAC-SHA256\n", stamp, "\n", key.text, "\n"), sum[:])
-	mac := key.macs.Get().(hash.Hash)
-	defer key.macs.Put(mac)
+	// The texts that are hashed are built at the end of head, and then cut off again, so that they need no buffer.
+	end := len(head)
+	head = r.appendCanonical(head, fields)
+	sum := sha256.Sum256(head[end:])
+	head = appendAll(head[:end], "AWS4-HMAC-SHA256\n", k.timestamp, "\n", k.credentialScope, "\n")
+	head = hex.AppendEncode(head, sum[:])
+	mac := k.macs.Get().(hash.Hash)
+	defer k.macs.Put(mac)
 	mac.Reset()
-	mac.Write(toSign)
-	signature := [sha256.Size]byte(mac.Sum(toSign[:0]))
+	mac.Write(head[end:])
+	signature := [sha256.Size]byte(mac.Sum(head[end:end]))
+
+	head = appendAll(head[:end], "Authorization: AWS4-HMAC-SHA256 Credential=", keys.AccessKey, "/", k.credentialScope)
+	head = append(appendNames(append(head, ", SignedHeaders="...), fields), ", Signature="...)
 	return append(hex.AppendEncode(head, signature[:]), "\r\n"...)
 }
 
-func (s *readSigner) keyFor(scope signingScope) *signingKey {
-	if last := s.last.Load(); last != nil && last.of == scope {
-		return last
+// appendCanonical appends the canonical request of Signature Version 4. fields must be sorted by name.
+func (r *signedParts) appendCanonical(text []byte, fields []signedField) []byte {
+	path, query, _ := bytes.Cut(r.target, []byte("?"))
+	text = append(append(appendAll(text, r.method, "\n"), path...), '\n')
+	text = append(append(text, query...), '\n')
+	for _, f := range fields {
+		text = appendAll(text, f.name, ":", canonicalValue(f.value), "\n")
 	}
-	parts, key := []string{scope.date, scope.region, scope.service, "aws4_request"}, []byte("AWS4"+scope.secret)
-	for _, part := range parts {
-		mac := hmac.New(sha256.New, key)
-		mac.Write([]byte(part))
-		key = mac.Sum(nil)
+	return appendAll(appendNames(append(text, '\n'), fields), "\n", r.payloadHash)
+}
+
+// appendNames appends the names of one or more fields, separated by semicolons.
+func appendNames(text []byte, fields []signedField) []byte {
+	for _, f := range fields {
+		text = append(append(text, f.name...), ';')
 	}
-	k := &signingKey{of: scope, text: strings.Join(parts, "/")}
-	k.macs.New = func() any { return hmac.New(sha256.New, key) }
-	s.last.Store(k)
-	return k
+	return text[:len(text)-1]
+}
+
+// canonicalValue returns a header value as it is signed: trimmed, and with each run of spaces reduced to one space.
+func canonicalValue(value string) string {
+	for strings.Contains(value, "  ") {
+		value = strings.ReplaceAll(value, "  ", " ")
+	}
+	return strings.TrimSpace(value)
 }
 
 func appendAll(dst []byte, texts ...string) []byte {

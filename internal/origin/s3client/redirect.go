@@ -20,19 +20,37 @@ type target struct {
 	// request is a template for requests. Its URL path ends where the object's name begins.
 	request *http.Request
 	region  string
+	host    string // the value of the Host header
 	// exact says that the path already names a single object, so no name is appended.
 	exact bool
+}
+
+// hostOf returns the value of the Host header for a URL's scheme and host. It leaves out a default port, as the SDK's
+// signer does, and the zone of an IPv6 address, as net/http does.
+func hostOf(scheme, host string) string {
+	if zone, end := strings.Index(host, "%"), strings.LastIndex(host, "]"); zone >= 0 && zone < end {
+		host = host[:zone] + host[end:]
+	}
+	if scheme == "https" {
+		return strings.TrimSuffix(host, ":443")
+	}
+	return strings.TrimSuffix(host, ":80")
+}
+
+// urlOf returns the URL of an object, or of the bucket if name is "".
+func (at *target) urlOf(name string) *url.URL {
+	return writeURL(at, &object.Write{Key: object.Key{Name: name}})
 }
 
 // redirected returns the target of a redirect, or nil if the response is not a redirect that may be followed. S3
 // redirects requests for new buckets and for buckets in another region. The node's signature must not reach anyone but
 // S3. A redirect is therefore followed only if it leads to the same object, either on the same host or in another AWS
 // region. name is the object's key, or "" for a request to the bucket itself.
-func (d *direct) redirected(ctx context.Context, res *http.Response, name string, at *target) *target {
+func (d *direct) redirected(ctx context.Context, res *response, name string, at *target) *target {
 	if to := d.moved(ctx, res, at); to != nil || !isRedirect(res.StatusCode) {
 		return to
 	}
-	from := res.Request.URL
+	from := at.urlOf(name)
 	to, err := from.Parse(res.Header.Get("Location"))
 	if err != nil {
 		return nil
@@ -46,10 +64,10 @@ func (d *direct) redirected(ctx context.Context, res *http.Response, name string
 	if isOtherBucket || isOtherObject {
 		return nil
 	}
-	sample := *at.request
+	sample, region := *at.request, cmp.Or(res.Header.Get(bucketRegion), at.region)
 	sample.Host = to.Host
 	sample.URL = &url.URL{Scheme: to.Scheme, Host: to.Host, Path: to.Path, RawPath: to.EscapedPath()}
-	return &target{&sample, cmp.Or(res.Header.Get(bucketRegion), at.region), true}
+	return &target{request: &sample, region: region, host: hostOf(to.Scheme, to.Host), exact: true}
 }
 
 func isRedirect(status int) bool {
@@ -60,7 +78,7 @@ func isRedirect(status int) bool {
 // moved handles a response in which AWS says that the bucket is in another region. It returns the target in that
 // region, and directs later requests there. For any other response it returns nil. AWS usually names the region in a
 // redirect. It sends a 400 instead if the request has reached the bucket but was signed for the wrong region.
-func (d *direct) moved(ctx context.Context, res *http.Response, at *target) *target {
+func (d *direct) moved(ctx context.Context, res *response, at *target) *target {
 	mayNameRegion := isRedirect(res.StatusCode) || res.StatusCode == http.StatusBadRequest
 	if d.inRegion == nil || !mayNameRegion {
 		return nil
@@ -79,18 +97,18 @@ func (d *direct) moved(ctx context.Context, res *http.Response, at *target) *tar
 
 // followingRegion calls send, and calls it again if the response names another region for the bucket. send must use the
 // client's current region.
-func (c *Client) followingRegion(ctx context.Context, send func() (*http.Response, error)) (*http.Response, error) {
+func (c *Client) followingRegion(ctx context.Context, send func() (*http.Response, error)) (*response, error) {
 	d, ok := c.objects.(*direct)
 	if !ok {
-		return send()
+		return converted(send())
 	}
 	at := d.at.Load()
-	res, err := send()
+	res, err := converted(send())
 	if err != nil || d.moved(ctx, res, at) == nil {
 		return res, err
 	}
 	drop(res)
-	return send()
+	return converted(send())
 }
 
 // ofAWS matches S3's hosts at AWS, with or without a bucket's name in front.
@@ -108,7 +126,7 @@ func mayFollow(from, to *url.URL) bool {
 }
 
 // drop discards a response. The connection is reused if little of the body is left.
-func drop(res *http.Response) {
+func drop(res *response) {
 	_, _ = io.CopyN(io.Discard, res.Body, maxErrorBytes)
 	res.Body.Close()
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"rookery/internal/object"
 	"rookery/internal/origin/dialer"
 	"rookery/internal/testkit"
 )
@@ -134,7 +135,7 @@ func frontEndOf(r *http.Request) string {
 }
 
 // begin returns a response whose body is unread.
-func (f *frontEnds) begin(ctx context.Context) (*http.Response, error) {
+func (f *frontEnds) begin(ctx context.Context) (*response, error) {
 	var content io.Reader
 	if f.method == http.MethodPut {
 		content = io.MultiReader(strings.NewReader("content")) // net/http cannot send it twice
@@ -144,9 +145,17 @@ func (f *frontEnds) begin(ctx context.Context) (*http.Response, error) {
 		return nil, err
 	}
 	if f.isPooled {
-		return wire{f.client.http.reads}.Do(r)
+		return sendAsRead(f.client, r)
 	}
-	return wire{f.client.http.Transport}.Do(r)
+	return converted(wire{f.client.http.Transport}.Do(r))
+}
+
+// sendAsRead sends a read with the context and the method of q, on the connections for reads.
+func sendAsRead(c *Client, q *http.Request) (*response, error) {
+	r := c.beginRead(q.Context(), getKind, q.Method, object.Fetch{Key: object.Key{Name: "k"}}, Call{})
+	defer r.silence.beginBody()
+	d := c.objects.(*direct)
+	return d.sendOnce(r, d.at.Load(), acceptPlain)
 }
 
 // served is a response's status, and both ends of its connection.

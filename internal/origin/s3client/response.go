@@ -8,7 +8,22 @@ import (
 	"time"
 
 	"rookery/internal/object"
+	"rookery/internal/origin/roundtrip"
 )
+
+// All responses are checked in these types, whether they come from a roundtrip.Pool or from net/http.
+type (
+	response = roundtrip.Response
+	header   = roundtrip.Header
+)
+
+// converted converts the result of a request that net/http has sent.
+func converted(res *http.Response, err error) (*response, error) {
+	if err != nil {
+		return nil, err
+	}
+	return roundtrip.ResponseOf(res), nil
+}
 
 // responseChecker turns S3's responses into results or errors. It also records in the field standing whether each
 // response shows a problem with the node's credentials or with the bucket. It sends nothing, and is safe for concurrent
@@ -20,7 +35,7 @@ type responseChecker struct {
 
 // head converts the response to a HEAD into an info. The info's Size is -1 if the response does not give the object's
 // size.
-func (k *responseChecker) head(res *http.Response, sent time.Time) (*object.Info, error) {
+func (k *responseChecker) head(res *response, sent time.Time) (*object.Info, error) {
 	if err := k.refusal(res); err != nil {
 		return nil, err
 	}
@@ -33,11 +48,11 @@ func (k *responseChecker) head(res *http.Response, sent time.Time) (*object.Info
 // get converts the response to a GET into a Fetched, and leaves Body for the caller to set. If the response does not
 // give the object's size, Size is -1. For a GET of the whole object, Length is then -1 too. get checks the object's
 // version first, so a wrong version gives ErrGone even if the response has other faults.
-func (k *responseChecker) get(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
+func (k *responseChecker) get(res *response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
 	switch {
 	case res.StatusCode == http.StatusNotModified && f.IfNoneMatch != "":
 		return nil, notModified(res.Header, sent)
-	case f.IfMatch != "" && res.StatusCode == http.StatusPreconditionFailed && mayBeCurrent(res, f.IfMatch):
+	case f.IfMatch != "" && res.StatusCode == http.StatusPreconditionFailed && showsNoOtherETag(res, f.IfMatch):
 		return nil, fmt.Errorf("%w %s", errPrecondition, f.IfMatch)
 	case f.IfMatch != "" && (res.StatusCode == http.StatusPreconditionFailed ||
 		res.StatusCode == http.StatusRequestedRangeNotSatisfiable):
@@ -57,7 +72,7 @@ func (k *responseChecker) get(res *http.Response, f object.Fetch, sent time.Time
 
 // fetched checks the status and the range of the response to a GET, and returns a Fetched that says which bytes the
 // body has. The caller has already checked the ETag.
-func fetched(res *http.Response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
+func fetched(res *response, f object.Fetch, sent time.Time) (*object.Fetched, error) {
 	etag := res.Header.Get("Etag")
 	hasUnknownStart := f.From > 0 && res.ContentLength < 0 && res.Header.Get("Content-Range") != ""
 	switch {
@@ -93,10 +108,10 @@ func checkETag(etag, ifMatch string) error {
 const maxSkipped = 1 << 30
 
 // checkPart checks that a 206 contains exactly the requested range.
-func checkPart(res *http.Response, f object.Fetch, etag string) (*object.Fetched, error) {
-	contentRange := res.Header.Get("Content-Range")
+func checkPart(res *response, f object.Fetch, etag string) (*object.Fetched, error) {
+	contentRange := res.Header.Joined("Content-Range") // several values make it invalid
 	from, to, size, ok := parseContentRange(contentRange)
-	if !ok || from != f.From || to != f.To || len(res.Header.Values("Content-Range")) != 1 {
+	if !ok || from != f.From || to != f.To {
 		return nil, fmt.Errorf("%w: Content-Range %q to %s", object.ErrBroken, contentRange, describeFetch(f))
 	}
 	if res.ContentLength >= 0 && res.ContentLength != to-from {
@@ -108,7 +123,7 @@ func checkPart(res *http.Response, f object.Fetch, etag string) (*object.Fetched
 
 // isPartOfObject reports whether a 200 has a Content-Range for less than the whole object, as rclone answers a range.
 // The body's length must be known and fit the range, because other servers copy a range that they ignore.
-func isPartOfObject(res *http.Response) bool {
+func isPartOfObject(res *response) bool {
 	contentRange := res.Header.Get("Content-Range")
 	if res.StatusCode != http.StatusOK || contentRange == "" {
 		return false

@@ -37,18 +37,18 @@ func (o *Options) Complete() error {
 }
 
 // prepare checks the options and fills in the defaults. It returns the SDK's configuration, the credentials from the
-// default chain (found), and the transport. found is nil if the options do not use the default chain.
-func (o *Options) prepare(ctx context.Context) (cfg aws.Config, found *keys, t *roundtrip.Transport, err error) {
+// default chain (found), and the connections. found is nil if the options do not use the default chain.
+func (o *Options) prepare(ctx context.Context) (cfg aws.Config, found *keys, via connections, err error) {
 	if err := o.Complete(); err != nil {
-		return cfg, nil, nil, err
+		return cfg, nil, via, err
 	}
-	if t, err = newTransport(o); err != nil {
-		return cfg, nil, nil, err
+	if via, err = newConnections(o); err != nil {
+		return cfg, nil, via, err
 	}
 	if cfg, found, err = awsConfig(ctx, o); err != nil {
-		return cfg, nil, nil, fmt.Errorf("origin: default credential chain: %w", err)
+		return cfg, nil, via, fmt.Errorf("origin: default credential chain: %w", err)
 	}
-	return cfg, found, t, nil
+	return cfg, found, via, nil
 }
 
 func (o *Options) check() error {

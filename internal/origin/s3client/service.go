@@ -24,7 +24,7 @@ type Access struct {
 // nothing, but may read the files and the environment of the default credential chain.
 func NewAccess(ctx context.Context, o Options) (*Access, error) {
 	o.fillDefaults()
-	transport, err := newTransport(&o)
+	via, err := newConnections(&o)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func NewAccess(ctx context.Context, o Options) (*Access, error) {
 		return nil, fmt.Errorf("default credential chain: %w", err)
 	}
 	return &Access{
-		Region: cfg.Region, Credentials: cfg.Credentials, HTTP: wire{transport}, found: found, transport: transport,
+		Region: cfg.Region, Credentials: cfg.Credentials, HTTP: wire{via}, found: found, transport: via.Transport,
 	}, nil
 }
 

@@ -31,6 +31,15 @@ func withSessions(creator *s3.Client, timeout time.Duration) func(*s3.Options) {
 // sessionErrorKey is the context's key for the *error in which sessions.Retrieve stores its failure.
 type sessionErrorKey struct{}
 
+// withSessionError returns a context for one operation, and the place that gets the error of its CreateSession.
+func withSessionError(ctx context.Context) (context.Context, *error) {
+	if kept, ok := ctx.Value(sessionErrorKey{}).(*error); ok {
+		return ctx, kept
+	}
+	kept := new(error)
+	return context.WithValue(ctx, sessionErrorKey{}, kept), kept
+}
+
 // Retrieve implements s3.ExpressCredentialsProvider.
 func (s sessions) Retrieve(ctx context.Context, bucket string) (aws.Credentials, error) {
 	session, err := s.ofSDK.Retrieve(withoutValues{ctx}, bucket)
@@ -64,10 +73,10 @@ func keepSessionError(stack *middleware.Stack) error {
 	return stack.Initialize.Add(middleware.InitializeMiddlewareFunc("KeepSessionError", func(
 		ctx context.Context, in middleware.InitializeInput, next middleware.InitializeHandler,
 	) (middleware.InitializeOutput, middleware.Metadata, error) {
-		var kept error
-		out, metadata, err := next.HandleInitialize(context.WithValue(ctx, sessionErrorKey{}, &kept), in)
-		if kept != nil {
-			err = kept
+		ctx, kept := withSessionError(ctx)
+		out, metadata, err := next.HandleInitialize(ctx, in)
+		if *kept != nil {
+			err = *kept
 		}
 		return out, metadata, err
 	}), middleware.Before)
@@ -77,12 +86,15 @@ func keepSessionError(stack *middleware.Stack) error {
 // operation's session, it returns that refusal as the operation's own response, so that each code has its usual
 // meaning. Otherwise it returns err.
 func sessionRefusal(err error) (*http.Response, error) {
-	refused, header := refusalInSDK(err)
+	refused, fields := refusalInSDK(err)
 	if refused == nil || refused.Status < http.StatusMultipleChoices || refused.Status == http.StatusNotModified {
 		return nil, err
 	}
 	text, _ := xml.Marshal(errorDocument{Code: refused.Code, Message: refused.Message}) // strings always encode
-	header = header.Clone()
+	header := http.Header{}
+	for _, f := range fields {
+		header.Add(f.Name, f.Value)
+	}
 	header.Del("Content-Encoding")
 	return &http.Response{StatusCode: refused.Status, Header: header, Body: io.NopCloser(bytes.NewReader(text))}, nil
 }

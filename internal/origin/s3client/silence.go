@@ -11,18 +11,23 @@ import (
 	"rookery/internal/object"
 )
 
-// silence is the timeout for an origin that sends nothing. Its timer runs only while the Client waits for the origin.
-// Time spent waiting for a slow reader does not count.
+// silence is the timeout for an origin that sends nothing. Time spent waiting for a slow reader does not count.
+//
+// A read on a connection of roundtrip.Pool enforces the timeout with that connection's deadline. All other waits need a
+// timer, which runs only while the Client waits for the origin.
 type silence struct {
 	limit       time.Duration
-	timer       *time.Timer
-	hasFailover bool // see Call.Failover
+	timer       *time.Timer // nil until startTimer is called
+	hasFailover bool        // see Call.Failover
 	// long is a longer timeout that replaces limit while S3 works on a slow operation, such as a list or a copy. At
 	// other times long is 0.
 	long atomic.Int64
 
-	mu       sync.Mutex  // keeps an extension from restarting the timer after the response has begun
-	isQueued func() bool // Call.IsQueued; nil if the timeout cannot be extended
+	mu        sync.Mutex    // keeps an extension from restarting the timer after the response has begun
+	due       time.Time     // when the wait for the response's header times out
+	queue     Queue         // Call.Queue; nil if the timeout cannot be extended
+	extension time.Duration // how much further due may be moved
+	isInBody  bool          // the response's header has been checked
 }
 
 const (
@@ -32,35 +37,72 @@ const (
 	queueStep   = time.Second
 )
 
-// start arms the timer for the first time.
-func (s *silence) start(call *Call, long time.Duration, giveUp func()) {
+// init begins the wait for a response.
+func (s *silence) init(call *Call, timeout, long time.Duration) {
+	if s.hasFailover = call.Failover != nil; s.hasFailover {
+		s.limit = min(FailoverAfter, timeout)
+	} else {
+		s.limit, s.queue = timeout, call.Queue
+	}
+	s.due, s.extension = time.Now().Add(s.limit), min(long, queueFactor*s.limit)-s.limit
+}
+
+// deadline returns when a wait that began at since times out. All waits for the header share one deadline. Each wait
+// for more of the body has its own.
+func (s *silence) deadline(since, now time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.hasFailover = call.Failover != nil
-	if !s.hasFailover {
-		s.isQueued = call.IsQueued
+	if s.isInBody {
+		return since.Add(s.limit)
 	}
-	left := min(long, queueFactor*s.limit) - s.limit
-	s.timer = time.AfterFunc(s.limit, func() {
+	return s.headerDeadline(now)
+}
+
+// headerDeadline returns s.due, after extending it if it has passed while the request is in S3's queue. The caller
+// holds mu.
+func (s *silence) headerDeadline(now time.Time) time.Time {
+	mayExtend := s.extension >= queueStep && s.queue != nil
+	if !now.Before(s.due) && mayExtend && s.queue.IsQueued() {
+		s.due, s.extension = now.Add(queueStep), s.extension-queueStep
+	}
+	return s.due
+}
+
+// startTimer arms the timer for the first time.
+func (s *silence) startTimer(giveUp func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.timer = time.AfterFunc(time.Until(s.due), func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		if left -= queueStep; left >= 0 && s.isQueued != nil && s.isQueued() {
-			s.timer.Reset(queueStep)
+		if now := time.Now(); !s.isInBody && s.headerDeadline(now).After(now) {
+			s.timer.Reset(s.due.Sub(now))
 		} else {
 			giveUp()
 		}
 	})
 }
 
-// leaveQueue stops any further extension of the timeout (see Call.IsQueued). It is called when the response has begun.
-func (s *silence) leaveQueue() {
+// beginBody ends the wait for the response's header.
+func (s *silence) beginBody() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.isQueued = nil
+	s.isInBody = true
+	s.disarm()
 }
 
-func (s *silence) arm()    { s.timer.Reset(max(s.limit, time.Duration(s.long.Load()))) }
-func (s *silence) disarm() { s.timer.Stop() }
+// arm restarts the timer, if there is one.
+func (s *silence) arm() {
+	if s.timer != nil {
+		s.timer.Reset(max(s.limit, time.Duration(s.long.Load())))
+	}
+}
+
+func (s *silence) disarm() {
+	if s.timer != nil {
+		s.timer.Stop()
+	}
+}
 
 // allowLong returns a context that raises the timeout to the parameter long, but only once the request has been sent.
 // Until then the normal timeout applies, so an unreachable S3 is detected as quickly as for other requests.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"slices"
 
 	"rookery/internal/object"
 )
@@ -34,10 +33,10 @@ func setSize(info *object.Info, size int64) {
 
 // measure finds the object's size when the response to a GET does not give it. If the body is short, measure reads all
 // of it to find its length. For a longer body it requests the size separately, and checks that the version is the same.
-func (c *Client) measure(x *exchange, res *http.Response, key object.Key, f *object.Fetched) error {
+func (c *Client) measure(x *exchange, res *response, key object.Key, f *object.Fetched) error {
 	whole := f.Info != nil
 	// Measure the body only if it has chunked encoding. Without that encoding, a truncated body would look complete.
-	if whole && slices.Contains(res.TransferEncoding, "chunked") {
+	if whole && res.IsChunked {
 		text, err := x.readUpTo(res.Body, maxBuffered+1)
 		if err != nil {
 			return err
@@ -85,7 +84,7 @@ func (x *exchange) readUpTo(from io.Reader, most int64) ([]byte, error) {
 	case x.caller.Err() != nil:
 		return nil, x.caller.Err()
 	}
-	return nil, sendError(err, x.silenced())
+	return nil, sendError(err, x.silenced(err))
 }
 
 // size finds the size of an object by trying each method in turn: a HEAD, or a GET of the first byte. It ignores
@@ -96,20 +95,20 @@ func (c *Client) size(ctx context.Context, key object.Key, etag string, call Cal
 		if method == http.MethodGet {
 			f.To, kind = 1, getKind
 		}
-		ctx, x := c.begin(ctx, kind, key.Name, call)
-		res, err := c.objects.send(ctx, &request{method, f})
+		r := c.beginRead(ctx, kind, method, f, call)
+		res, err := c.objects.send(r)
 		if err != nil {
-			return 0, x.unanswered(err)
+			return 0, r.unanswered(err)
 		}
 		drop(res)
-		x.answered(nil)
-		x.cancel(nil)
+		r.answered(nil)
+		r.cancel(nil)
 		contentRange := res.Header.Get("Content-Range")
 		_, _, size, ranged := parseContentRange(contentRange)
 		switch {
 		case res.StatusCode == http.StatusRequestedRangeNotSatisfiable && contentRange == "bytes */0":
 			return 0, nil // the object is empty
-		case res.Header.Get("ETag") != etag:
+		case res.Header.Get("Etag") != etag:
 			continue
 		case res.StatusCode == http.StatusOK && res.ContentLength >= 0:
 			return res.ContentLength, nil

@@ -26,6 +26,7 @@ type standing struct {
 	open    atomic.Bool           // a refusal has been logged, and no recovery has been logged since
 	denied  deniedRights
 	outage  atomic.Bool // see Client.ReportsOutage
+	contact contact
 
 	// found is the fault that the last check found. It is nil if the check found no fault, or if a request has
 	// succeeded since the check.

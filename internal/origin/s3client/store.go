@@ -25,7 +25,7 @@ type Store struct {
 
 // NewStore returns a Store for the bucket in o. It sends nothing to S3.
 func NewStore(ctx context.Context, o Options) (*Store, error) {
-	cfg, found, transport, err := o.prepare(ctx)
+	cfg, found, via, err := o.prepare(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -33,7 +33,7 @@ func NewStore(ctx context.Context, o Options) (*Store, error) {
 	// but they accept the Content-MD5 that Put sends.
 	cfg.RequestChecksumCalculation = aws.RequestChecksumCalculationWhenRequired
 	return &Store{
-		client: newSDK(cfg, &o, transport), bucket: o.Bucket, http: transport, keys: found, timeout: o.Timeout,
+		client: newSDK(cfg, &o, via.Transport), bucket: o.Bucket, http: via.Transport, keys: found, timeout: o.Timeout,
 		advisor: advisor{&o},
 	}, nil
 }

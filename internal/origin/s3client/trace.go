@@ -3,32 +3,31 @@ package s3client
 import (
 	"io"
 	"net/http"
+	"net/url"
 	"strconv"
 
 	"rookery/internal/obs/trace"
 )
 
-// traced sends a request and records it in span, which ends when the response's body is closed. It adds no trace header
-// to the request, because S3 does not take part in traces.
-func (w wire) traced(r *http.Request, span *trace.Span) (*http.Response, error) {
-	span.Text("http.request.method", r.Method)
-	span.Text("server.address", r.URL.Hostname())
+// traceRequest records a request in its span. The request gets no trace header, because S3 does not take part in
+// traces.
+func traceRequest(span *trace.Span, method string, to *url.URL, byteRange string) {
+	span.Text("http.request.method", method)
+	span.Text("server.address", to.Hostname())
 	// Leave out the URL's query, which may contain a signature.
-	span.Text("url.full", r.URL.Scheme+"://"+r.URL.Host+r.URL.EscapedPath())
-	span.Text("http.request.header.range", r.Header.Get("Range"))
-	res, err := w.send(r)
-	if err != nil {
-		span.End(err)
-		return nil, err
-	}
-	span.Int("http.response.status_code", int64(res.StatusCode))
-	if res.StatusCode >= http.StatusBadRequest {
-		span.Text("error.type", strconv.Itoa(res.StatusCode))
-		span.Fail(res.Status)
+	span.Text("url.full", to.Scheme+"://"+to.Host+to.EscapedPath())
+	span.Text("http.request.header.range", byteRange)
+}
+
+// traceResponse records a response in its span, and returns a body that ends the span when it is closed.
+func traceResponse(span *trace.Span, status int, body io.ReadCloser) io.ReadCloser {
+	span.Int("http.response.status_code", int64(status))
+	if status >= http.StatusBadRequest {
+		span.Text("error.type", strconv.Itoa(status))
+		span.Fail(strconv.Itoa(status) + " " + http.StatusText(status))
 	}
 	span.Event("answer begins")
-	res.Body = &tracedBody{ReadCloser: res.Body, span: span}
-	return res, nil
+	return &tracedBody{ReadCloser: body, span: span}
 }
 
 // tracedBody ends the span of its request when it is closed.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"sync/atomic"
 
 	"rookery/internal/object"
 	"rookery/internal/s3api"
@@ -14,52 +15,54 @@ import (
 // trailerPolicy says whether a store gets the trailing checksums of clients. With the zero value it does.
 type trailerPolicy struct {
 	never bool
-	// avoid removes them if the store is reached over plain HTTP. boto3 sends such a store no trailers, so its
-	// operator may never have noticed that it takes their framing for content.
+	// avoid removes them from whole objects if the store is reached over plain HTTP. boto3 sends such a store no
+	// trailers, so its operator may never have noticed that it takes their framing for content.
 	avoid bool
+	// support is what such a store has shown about the trailers of parts, such as trailersEchoed.
+	support *atomic.Int32
 }
 
 // trailerUse is what becomes of the trailer of one write.
 type trailerUse int
 
 const (
-	sendTrailer  trailerUse = iota // the write goes as the client has sent it, with or without one
-	omitTrailer                    // S3 gets neither a trailer nor an announcement of checksums
-	moveToHeader                   // the node holds the body, and S3 gets the checksum in a header
+	sendTrailer trailerUse = iota // the write goes as the client has sent it, with or without one
+	omitTrailer                   // S3 gets neither a trailer nor an announcement of checksums
+	tryTrailer                    // the write is a trialPart
 )
 
-// apply returns the write as S3 gets it. If that has lost its trailer, the node verifies the checksum: the body ends
-// with an error if the checksum is wrong, so that S3 never gets the last bytes.
-func (p trailerPolicy) apply(w *object.Write, to *direct) (*object.Write, error) {
+// sendFunc sends a write to the store as it is.
+type sendFunc func(*object.Write) (*object.Written, error)
+
+// write sends w in the form that the store supports. Unless S3 is trusted with the trailer, the node verifies the
+// checksum: the body ends with an error if it is wrong, so that S3 never gets the last bytes.
+func (p trailerPolicy) write(w *object.Write, to *direct, send sendFunc) (*object.Written, error) {
 	use := p.useFor(w, to)
 	if use == sendTrailer {
-		return w, nil
+		return send(w)
 	}
-	plain := *w
-	plain.Trailer, plain.TrailerValue = "", nil
+	sent := *w
 	if w.Trailer != "" {
 		if !s3api.CanCompute(w.Trailer) {
 			return nil, errTrailer
 		}
 		sums := s3api.NewChecksums(&object.Write{Trailer: w.Trailer, TrailerValue: w.TrailerValue})
-		plain.Body = verified{io.TeeReader(cmp.Or[io.Reader](w.Body, http.NoBody), sums), sums}
+		sent.Body = verified{io.TeeReader(cmp.Or[io.Reader](w.Body, http.NoBody), sums), sums}
 	}
-	if use == omitTrailer {
-		plain.Header = slices.DeleteFunc(slices.Clone(w.Header), announcesChecksum)
-		return &plain, nil
+	if use == tryTrailer {
+		return p.writePart(sent, send)
 	}
-	held, err := w.Hold(plain.Body)
-	if err != nil {
-		return nil, err
-	}
-	plain.Body = held
-	plain.Header = append(slices.Clone(w.Header), object.Field{Name: w.Trailer, Value: w.TrailerValue()})
-	return &plain, nil
+	return send(withoutTrailer(sent))
 }
 
-// useFor removes the algorithm from CreateMultipartUpload only for a store that is set to get no trailers. Any other
-// store must get the checksum of each part, because the upload may have announced it, also through another node.
-// Without it MinIO and versitygw refuse the part, and Garage crashes.
+func withoutTrailer(w object.Write) *object.Write {
+	w.Trailer, w.TrailerValue = "", nil
+	w.Header = slices.DeleteFunc(slices.Clone(w.Header), announcesChecksum)
+	return &w
+}
+
+// useFor removes the algorithm from CreateMultipartUpload only for a store that is set to get no trailers. Without it
+// MinIO refuses the checksum of the whole object.
 func (p trailerPolicy) useFor(w *object.Write, to *direct) trailerUse {
 	if w.Signed != nil {
 		return sendTrailer
@@ -69,8 +72,8 @@ func (p trailerPolicy) useFor(w *object.Write, to *direct) trailerUse {
 	switch {
 	case p.never && (w.Trailer != "" || query.Has("uploads")):
 		return omitTrailer
-	case avoids && w.Method == http.MethodPut && query.Has("uploadId"):
-		return moveToHeader
+	case avoids && w.Method == http.MethodPut && query.Has("uploadId") && w.Source == nil:
+		return tryTrailer
 	case avoids:
 		return omitTrailer
 	}

@@ -139,10 +139,6 @@ func trailedPart(body []byte) *object.Write {
 
 func asPart(w *object.Write) *object.Write {
 	w.Query = "partNumber=1&uploadId=u"
-	w.Hold = func(body io.Reader) (io.Reader, error) {
-		held, err := io.ReadAll(body)
-		return bytes.NewReader(held), err
-	}
 	return w
 }
 
@@ -150,9 +146,9 @@ func crc32Of(body []byte) string {
 	return base64.StdEncoding.EncodeToString(binary.BigEndian.AppendUint32(nil, crc32.ChecksumIEEE(body)))
 }
 
-func TestOnlyAStoreOverHTTPSGetsTrailersByDefault(t *testing.T) {
+func TestOnlyAStoreOverHTTPSIsTrustedWithTrailersByDefault(t *testing.T) {
 	for endpoint, want := range map[string][2]trailerUse{
-		"http://s3.test": {omitTrailer, moveToHeader}, "https://s3.test": {sendTrailer, sendTrailer},
+		"http://s3.test": {omitTrailer, tryTrailer}, "https://s3.test": {sendTrailer, sendTrailer},
 	} {
 		c := connect(t, endpoint, avoidsTrailers)
 		to := c.objects.(*direct)
@@ -177,28 +173,6 @@ func TestChecksumsInHeadersPassUnchangedByDefault(t *testing.T) {
 		for _, f := range fields {
 			if got.Header.Get(f.Name) != f.Value {
 				t.Errorf("%s ?%s: got %s: %q, want %q", method, query, f.Name, got.Header.Get(f.Name), f.Value)
-			}
-		}
-	}
-}
-
-func TestAPartOverPlainHTTPHasItsChecksumInAHeader(t *testing.T) {
-	for _, size := range trailerSizes {
-		s3, body := newWriteLog(t, nil), numbered(size)
-		w := trailedPart(body)
-		w.Header = []object.Field{{Name: "X-Amz-Sdk-Checksum-Algorithm", Value: "CRC32"}}
-		if _, err := connect(t, s3.URL, avoidsTrailers).Write(within(t), w, Call{}); err != nil {
-			t.Fatalf("%d bytes: %v", size, err)
-		}
-		got := s3.stored()[0]
-		if !bytes.Equal(got.body, body) || s3.requests.Load() != 1 {
-			t.Errorf("got %d bytes in %d requests, want the part's %d in one", len(got.body), s3.requests.Load(), size)
-		}
-		for name, want := range map[string]string{
-			crc32Trailer: crc32Of(body), "X-Amz-Sdk-Checksum-Algorithm": "CRC32", "X-Amz-Trailer": "", "Content-Encoding": "",
-		} {
-			if got := got.Header.Get(name); got != want {
-				t.Errorf("%d bytes: got %s: %q, want %q", size, name, got, want)
 			}
 		}
 	}

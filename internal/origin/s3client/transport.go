@@ -36,9 +36,9 @@ func (o *Options) dialer() *net.Dialer {
 	}
 }
 
-// newTransport returns the transport for requests to S3. The transport uses HTTP/1.1, so that each body has its own
-// connection and a slow body blocks no other.
-func newTransport(o *Options) (*roundtrip.Transport, error) {
+// newConnections returns the transport and the pool for requests to S3. They use HTTP/1.1, so that each body has its
+// own connection and a slow body blocks no other.
+func newConnections(o *Options) (connections, error) {
 	idle := o.MaxConns
 	if idle == 0 {
 		idle = 256
@@ -64,18 +64,40 @@ func newTransport(o *Options) (*roundtrip.Transport, error) {
 	if o.CAFile != "" {
 		var err error
 		if trusted, err = readAuthorities(o.CAFile, o.Log); err != nil {
-			return nil, err
+			return connections{}, err
 		}
 		// TLS connections through an HTTP proxy are not set up by dialTLS, so they need the CA certificates here.
 		t.TLSClientConfig.RootCAs = trusted.latest()
 	}
-	t.DialTLSContext = dialTLS(t, trusted)
-	return &roundtrip.Transport{Transport: t}, nil
+	handshake := newHandshake(t, trusted)
+	t.DialTLSContext = dialTLS(t, handshake)
+	transport := &roundtrip.Transport{Transport: t}
+	return connections{transport, roundtrip.New(transport, o.Dial, handshake)}, nil
 }
 
-// dialTLS returns a function that dials TLS connections with the settings of t. If trusted is not nil, each new
-// connection uses the latest CA certificates from trusted.
-func dialTLS(t *http.Transport, trusted *authorities) dial {
+// newHandshake returns a function that starts TLS with the settings of t. If trusted is not nil, each new connection
+// uses the latest CA certificates from trusted.
+func newHandshake(t *http.Transport, trusted *authorities) roundtrip.Handshake {
+	return func(ctx context.Context, below net.Conn, host string) (*tls.Conn, error) {
+		config := t.TLSClientConfig.Clone()
+		config.ServerName = host
+		if trusted != nil {
+			config.RootCAs = trusted.latest()
+		}
+		limited, cancel := context.WithTimeout(ctx, t.TLSHandshakeTimeout)
+		defer cancel()
+		conn, handshake := tls.Client(below, config), dialer.ConnOf(below).Begin(false)
+		if err := conn.HandshakeContext(limited); err != nil {
+			handshake.Aborted(ctx)
+			below.Close()
+			return nil, err
+		}
+		return conn, nil
+	}
+}
+
+// dialTLS returns a function that dials TLS connections for t.
+func dialTLS(t *http.Transport, handshake roundtrip.Handshake) dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		host, _, err := net.SplitHostPort(address)
 		if err != nil {
@@ -85,18 +107,9 @@ func dialTLS(t *http.Transport, trusted *authorities) dial {
 		if err != nil {
 			return nil, err
 		}
-		config := t.TLSClientConfig.Clone()
-		config.ServerName = host
-		if trusted != nil {
-			config.RootCAs = trusted.latest()
-		}
-		limited, cancel := context.WithTimeout(ctx, t.TLSHandshakeTimeout)
-		defer cancel()
 		below := &sockets.Gatherer{Conn: raw}
-		conn, handshake := tls.Client(below, config), dialer.ConnOf(raw).Begin(false)
-		if err := conn.HandshakeContext(limited); err != nil {
-			handshake.Aborted(ctx)
-			raw.Close()
+		conn, err := handshake(ctx, below, host)
+		if err != nil {
 			return nil, err
 		}
 		return &secureConn{conn, below, sockets.Find[*lenientConn](raw).pieces}, nil
@@ -121,22 +134,26 @@ var errProxyRefuses = errors.New("the proxy in HTTP_PROXY has refused the node's
 type wire struct{ http.RoundTripper }
 
 func (w wire) Do(r *http.Request) (*http.Response, error) {
-	if span := trace.Send(r.Context(), r.Method); span != nil {
-		return w.traced(r, span)
+	span := trace.Send(r.Context(), r.Method)
+	if span == nil {
+		return w.send(r)
 	}
-	return w.send(r)
+	traceRequest(span, r.Method, r.URL, r.Header.Get("Range"))
+	res, err := w.send(r)
+	if err != nil {
+		span.End(err)
+		return nil, err
+	}
+	res.Body = traceResponse(span, res.StatusCode, res.Body)
+	return res, nil
 }
 
+// send sends a request. If TCP times out and the request has no body, send repeats it on another connection. A TCP
+// timeout means that the request or its response was lost in the network. Only the request's context limits the number
+// of attempts.
 func (w wire) send(r *http.Request) (*http.Response, error) {
-	return resend(r, func() (*http.Response, error) { return w.RoundTrip(r) })
-}
-
-// resend calls send. If TCP times out and the request has no body, resend calls send again, which uses another
-// connection. A TCP timeout means that the request or its response was lost in the network. Only the request's context
-// limits the number of attempts.
-func resend(r *http.Request, send func() (*http.Response, error)) (*http.Response, error) {
 	for {
-		res, err := send()
+		res, err := w.RoundTrip(r)
 		if err == nil && res.StatusCode == http.StatusProxyAuthRequired {
 			res.Body.Close()
 			return nil, errProxyRefuses

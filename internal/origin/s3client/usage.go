@@ -54,7 +54,7 @@ func usageOf(k kind, err error) (u Usage) {
 
 // usageOfRepeated returns the usage of a read whose response was dropped, because the read had to be repeated with
 // another Accept-Encoding.
-func usageOfRepeated(r *request) Usage {
+func usageOfRepeated(r *read) Usage {
 	u := usageOf(getKind, nil)
 	if r.method == http.MethodHead {
 		u = usageOf(headKind, nil)
@@ -74,13 +74,13 @@ func (x *exchange) explain(u *Usage, err error) {
 		u.Cause = object.CauseFailed
 	case x.kind == permissionKind:
 		x.explainPermission(u)
-	case x.cause == object.CauseCheck: // listAt has already marked its request as a check
-		u.Cause = x.cause
+	case x.cause == object.CauseCheck, x.kind == probeKind: // listAt has already marked its request as a check
+		u.Cause = object.CauseCheck
 	case isDocument && x.reply == nil:
 		u.Cause = object.CauseList
 	case !isDocument && outcome(err) == "canceled":
 		u.Cause = object.CauseAbandoned
-	case x.kind == probeKind, x.reply == nil:
+	case x.reply == nil:
 		u.Cause = object.CauseCheck
 	case x.client.explainer != nil:
 		r := x.reply

@@ -48,10 +48,13 @@ func (c *Client) Write(ctx context.Context, w *object.Write, call Call) (*object
 	if err := checkWrite(w); err != nil {
 		return nil, err
 	}
-	if w, err = c.trailers.apply(w, d); err != nil {
-		return nil, err
-	}
-	if w, err = c.view.writeAtS3(w); err != nil {
+	return c.trailers.write(w, d, func(w *object.Write) (*object.Written, error) { return c.deliver(ctx, d, w, call) })
+}
+
+// deliver sends a write that has been checked, with its trailer if it has one.
+func (c *Client) deliver(ctx context.Context, d *direct, w *object.Write, call Call) (*object.Written, error) {
+	w, err := c.view.writeAtS3(w)
+	if err != nil {
 		return nil, err
 	}
 	body, free, err := c.openUpload(w)
@@ -119,6 +122,7 @@ func (d *direct) ownRequest(ctx context.Context, w *object.Write, at *target, co
 	withTabs := replaceTabs(q.Header)
 	err := d.sign(ctx, q, hash, at.region)
 	maps.Copy(q.Header, withTabs)
+	q.Header["User-Agent"] = []string{object.WriterAgent}
 	q.URL.RawQuery = w.Query // restore the original query, which the signer has replaced by its canonical form
 	return q, err
 }

@@ -59,7 +59,7 @@ func (v *view) ownNames(document []byte, urlEncoded bool) ([]byte, error) {
 	if v.Prefix == "" || len(document) == 0 {
 		return document, nil
 	}
-	s, err := scan(document)
+	s, err := scan(document, false)
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ var errLongAnswer = fmt.Errorf("an answer of more than %d bytes: %w", maxWriteAn
 const xmlBlanks = " \t\r\n"
 
 // readWritten reads S3's response to a write.
-func (x *exchange) readWritten(res *http.Response, write *object.Write) (*object.Written, error) {
+func (x *exchange) readWritten(res *response, write *object.Write) (*object.Written, error) {
 	c := x.client
 	res.Body = &watchedBody{ReadCloser: res.Body, silence: &x.silence}
 	if err := c.responses.refusalOfWrite(res, write); err != nil {
@@ -31,7 +31,7 @@ func (x *exchange) readWritten(res *http.Response, write *object.Write) (*object
 	if err := x.reserveRoom(); err != nil {
 		return nil, err
 	}
-	w := newWritten(res)
+	w := &object.Written{Status: res.StatusCode, Header: res.Header}
 	if write.Streams && res.ContentLength != 0 {
 		w.Body, w.Length = &streamedBody{from: res.Body, exchange: x}, res.ContentLength
 		return w, nil
@@ -54,22 +54,11 @@ func (x *exchange) readWritten(res *http.Response, write *object.Write) (*object
 		return nil, fmt.Errorf("%w: %w", object.ErrBroken, err)
 	}
 	if write.Signed != nil && write.Method == http.MethodGet && write.Key.Name == "" {
-		if s, err := scan(document); err == nil { // pass the response on even if it cannot be parsed
+		if s, err := scan(document, false); err == nil { // pass the response on even if it cannot be parsed
 			w.Listing = &object.Listing{Bucket: write.Key.Bucket, Sent: x.start, Entries: s.entries(&c.view.View)}
 		}
 	}
 	return w, nil
-}
-
-// newWritten returns the status and the header of a response.
-func newWritten(res *http.Response) *object.Written {
-	w := &object.Written{Status: res.StatusCode}
-	for name, values := range res.Header {
-		for _, value := range values {
-			w.Header = append(w.Header, object.Field{Name: name, Value: value})
-		}
-	}
-	return w
 }
 
 // mayBeContent reports whether S3's response may consist of bytes that an uploader has chosen, instead of XML that S3
@@ -85,7 +74,7 @@ func mayBeContent(write *object.Write) bool {
 func (x *exchange) readContent(from io.Reader, w *object.Written) (_ *object.Written, err error) {
 	switch w.Document, err = io.ReadAll(io.LimitReader(from, maxWriteAnswer+1)); {
 	case err != nil:
-		return nil, sendError(err, x.silenced())
+		return nil, sendError(err, x.silenced(err))
 	case len(w.Document) > maxWriteAnswer:
 		return nil, errLongAnswer
 	}
@@ -94,7 +83,7 @@ func (x *exchange) readContent(from io.Reader, w *object.Written) (_ *object.Wri
 
 // refusalOfWrite returns the error that the status of a write's response indicates, or nil if the status is not an
 // error.
-func (k *responseChecker) refusalOfWrite(res *http.Response, write *object.Write) error {
+func (k *responseChecker) refusalOfWrite(res *response, write *object.Write) error {
 	switch status := res.StatusCode; {
 	// Some stores send a 304 instead of a 412 if the condition of a copy is not met. Pass the 304 on.
 	case status == http.StatusNotModified:
@@ -126,7 +115,7 @@ func (x *exchange) readResult(from io.Reader, working func()) ([]byte, error) {
 		case err == io.EOF:
 			return text, nil
 		case err != nil:
-			return nil, sendError(err, x.silenced())
+			return nil, sendError(err, x.silenced(err))
 		case waits:
 			text = bytes.TrimRight(text, xmlBlanks)
 			working()
@@ -164,7 +153,7 @@ func (b *streamedBody) Read(p []byte) (int, error) {
 	n, err := b.from.Read(p)
 	b.exchange.silence.disarm()      // time spent waiting for a slow client must not count against S3's timeout
 	if err != nil && err != io.EOF { //nolint:errorlint // an error that wraps io.EOF is no regular end
-		err = sendError(err, b.exchange.silenced())
+		err = sendError(err, b.exchange.silenced(err))
 	}
 	return n, err
 }

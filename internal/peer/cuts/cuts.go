@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	path = "/cuts"
+	path        = "/cuts"
+	restartPath = "/cuts/restart"
 	// keepFor is how long a cut is remembered.
 	keepFor = 10 * time.Minute
 	// maxCuts limits the memory, and the time of a search. The oldest cuts are dropped first.
@@ -40,15 +41,16 @@ type Table struct {
 // cut is a download that has ended early. It has hashes only, so that a client cannot choose its size.
 type cut struct {
 	download uint64 // the object and the program
-	client   uint64 // the forwarded address; 0 without a proxy
+	client   uint64 // the forwarded address; 0 without a proxy, and after the client has begun again
 	from, to int64
 	at       time.Time
 }
 
-// New returns an empty Table, and registers its path with the mesh.
+// New returns an empty Table, and registers its paths with the mesh.
 func New(m *mesh.Mesh, now func() time.Time) *Table {
 	t := &Table{mesh: m, now: now}
-	m.Mux().HandleFunc("POST "+path, t.receive)
+	m.Mux().HandleFunc("POST "+path, func(_ http.ResponseWriter, r *http.Request) { t.add(parseCut(r)) })
+	m.Mux().HandleFunc("POST "+restartPath, func(_ http.ResponseWriter, r *http.Request) { t.endWindows(parseCut(r)) })
 	return t
 }
 
@@ -65,20 +67,58 @@ func cutOf(d object.Download) cut {
 func (t *Table) Remember(ctx context.Context, d object.Download) {
 	c := cutOf(d)
 	t.add(c)
-	t.mesh.PostToOthers(ctx, path, url.Values{
-		"download": {strconv.FormatUint(c.download, 10)}, "client": {strconv.FormatUint(c.client, 10)},
-		"from": {strconv.FormatInt(c.from, 10)}, "to": {strconv.FormatInt(c.to, 10)},
-	})
+	t.mesh.PostToOthers(ctx, path, c.query())
 }
 
-func (t *Table) receive(_ http.ResponseWriter, r *http.Request) {
+// Restart records that a client reads the object from byte 0. If an overwrite has cut a download of that client, it may
+// now seek to the bytes before the cut, on all nodes. The very byte of the cut stays refused, because another run of
+// the program may still resume there.
+func (t *Table) Restart(ctx context.Context, d object.Download) {
+	if d.Forwarded == "" {
+		return
+	}
+	c := cutOf(d)
+	t.mu.RLock()
+	hasWindow := slices.ContainsFunc(t.recent(t.now()), c.isSameProxied)
+	t.mu.RUnlock()
+	if hasWindow {
+		// No later read tells the other nodes again, so the client's departure must not cancel the message.
+		t.mesh.PostToOthers(context.WithoutCancel(ctx), restartPath, c.query())
+		t.endWindows(c)
+	}
+}
+
+// endWindows removes a client's address from its cuts, so that only their very bytes count as resumed.
+func (t *Table) endWindows(of cut) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for i, c := range t.cuts {
+		if c.isSameProxied(of) {
+			t.cuts[i].client = 0
+		}
+	}
+}
+
+// isSameProxied reports whether two downloads have the same object, program and client behind a proxy.
+func (c cut) isSameProxied(other cut) bool {
+	return c.download == other.download && c.client != 0 && c.client == other.client
+}
+
+func (c cut) query() url.Values {
+	return url.Values{
+		"download": {strconv.FormatUint(c.download, 10)}, "client": {strconv.FormatUint(c.client, 10)},
+		"from": {strconv.FormatInt(c.from, 10)}, "to": {strconv.FormatInt(c.to, 10)},
+	}
+}
+
+func parseCut(r *http.Request) cut {
 	// A number that is invalid becomes 0, which matches no download.
 	var c cut
 	c.download, _ = strconv.ParseUint(r.FormValue("download"), 10, 64)
 	c.client, _ = strconv.ParseUint(r.FormValue("client"), 10, 64)
 	c.from, _ = strconv.ParseInt(r.FormValue("from"), 10, 64)
 	c.to, _ = strconv.ParseInt(r.FormValue("to"), 10, 64)
-	t.add(c)
+	return c
 }
 
 func (t *Table) add(c cut) {
@@ -102,7 +142,7 @@ func (t *Table) recent(now time.Time) []cut {
 
 // IsResumed reports whether a range continues a download that was cut. That is so if the same program asks for the
 // object's rest from the very byte of the cut. A client behind a proxy may also begin shortly before the cut, so the
-// table recognises it by its address too.
+// table recognises it by its address too, until it begins again (see Restart).
 func (t *Table) IsResumed(d object.Download) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -114,7 +154,8 @@ func (t *Table) IsResumed(d object.Download) bool {
 		if c.download != next.download || next.to < c.to {
 			return false
 		}
-		lost, isSameProxied := c.from-next.from, c.client != 0 && c.client == next.client
-		return lost == 0 || isSameProxied && lost > 0 && lost <= lostBytes
+		lost := c.from - next.from
+		isInWindow := c.isSameProxied(next) && lost > 0 && lost <= lostBytes
+		return lost == 0 || isInWindow
 	})
 }

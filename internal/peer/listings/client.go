@@ -2,6 +2,10 @@
 // gets a list, the package announces the list's entries to all nodes. The package also reads each cached page of a list
 // from the node that owns the page. Nodes keep the entries of recent pages, so an unchanged page is announced by its
 // digest alone. Package node decides what the entries mean for the cache, and which pages clients may get.
+//
+// A node keeps recent listing pages for digests, up to 2 MiB each and 4 MiB in all, beside cache.memory. A page for
+// another node is late after 250 ms, fails after 10 s, and is dropped if 8 MiB are waiting. At most 128 changes that
+// bypass an exclusive bucket are counted in 20 s.
 package listings
 
 import (

@@ -9,6 +9,10 @@
 //     waits for S3 and for clients.
 //   - A node that is at least as fast as S3 is never slow.
 //   - At most a third of the nodes are slow.
+//
+// A node must be 10 times slower than most in a cluster of three, 20 times in one of four, and so on up to 100, because
+// more readers share each link. It is also slow if its round trip exceeds 150 ms, and most others respond ten times
+// sooner.
 package slowpeers
 
 import (

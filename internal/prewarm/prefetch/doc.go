@@ -18,4 +18,15 @@
 //
 // Fetching a whole folder after its list, a whole file at its first range, or the footers of Parquet files would cost
 // partial readers several times their bytes, or gain little.
+//
+// # Thresholds
+//
+// Without a listing, the order of parallel workers shows after at most 35 reads for four workers, and 215 for 16. For
+// keys that ascend across small prefixes, the planner lists up to two levels above them.
+//
+// A node keeps listed keys in 1/128 of cache.memory, at most 16 MiB, which is about 45,000 keys by default.
+//
+// After a footer, ranges are prefetched only once the client has read 80 MiB in a row. Only a file above 16 MiB that
+// was read whole lets the next file be prefetched despite its footer. Ranges of Intelligent-Tiering objects are
+// prefetched, because the client's own read has already moved the object.
 package prefetch

@@ -54,17 +54,14 @@ func (r Register) PurgeWritten(
 }
 
 // leadersObeyHorizons reports whether, according to gossip, every possible leader takes this node's unpurged writes
-// into account when it grants leases (see horizon.go). Two kinds of leader ignore these writes: one with
-// IgnoresHorizons, and the leader of a second council, which has no record that this node is writing.
+// into account when it grants leases (see horizon.go). The leader of a second council ignores these writes, because it
+// has no record that this node is writing. A voter that gossip does not list may belong to such a council.
 func (c *Council) leadersObeyHorizons(s *replica) bool {
 	if s.ctx.Err() != nil || len(c.inOtherCouncils(s.own.council)) > 0 {
 		return false
 	}
 	listed := map[string]bool{}
 	for _, m := range c.directory() {
-		if m.IgnoresHorizons {
-			return false
-		}
 		listed[m.Name] = true
 	}
 	return !slices.ContainsFunc(s.members(), func(m raft.Server) bool {

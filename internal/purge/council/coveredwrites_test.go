@@ -3,6 +3,7 @@ package council
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -222,7 +223,6 @@ func TestWritesThatTheProofDoesNotReachAreNotCovered(t *testing.T) {
 		"no claim": func(w *world, writer, _ *node) {
 			testkit.Must(w.t, writer.facts().DropClaims(w.t.Context(), writer.facts().Claims()))
 		},
-		"an outdated node": func(w *world, _, other *node) { w.change(func() { other.ignoresHorizons = true }) },
 		"an unknown voter": func(w *world, _, other *node) { w.change(func() { other.known = false }) },
 		"a closed council": func(_ *world, writer, _ *node) { time.AfterFunc(8*time.Second, func() { _ = writer.Close() }) },
 		"a disk that has failed": func(_ *world, writer, _ *node) {
@@ -315,5 +315,13 @@ func TestSteadyWritesCauseNoMergedMark(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// A leader of 0.10.0 replaces a missing horizon with its own applied index, which would pass the sender's writes.
+func TestALeaseRequestCarriesAZeroHorizon(t *testing.T) {
+	got, err := json.Marshal(request{Op: opLease})
+	if want := `"Horizon":0`; err != nil || !strings.Contains(string(got), want) {
+		t.Errorf("got %s (%v), want it to contain %s", got, err, want)
 	}
 }

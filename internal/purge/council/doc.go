@@ -42,4 +42,11 @@
 //   - With cluster.recover_after, the nodes replace a council that has lost its quorum, and two councils merge.
 //   - If a node's disk fails, or takes more than 4 s for a write, the node takes no part in the council and has no
 //     lease until the disk has recovered.
+//
+// # What to know about hashicorp/raft
+//
+//   - VerifyLeader does not prove enough to grant a lease. A committed log entry does.
+//   - It does not check a message's recipient, so the handshake verifies node ids.
+//   - Its pipelines can wait for ever: set MaxRPCsInFlight: 1.
+//   - It panics if a term cannot be stored, so the log blocks while the disk fails.
 package council

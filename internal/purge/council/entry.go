@@ -15,7 +15,7 @@ import (
 const (
 	entryPurges = 1 // purges that share one log index, and are all hard or all soft
 	entryTick   = 2 // a lease length, optionally followed by a term and the members that hold no lease
-	entryMerge  = 3 // replaces a bucket's purge marks up to a given index with a single mark
+	entryMerge  = 3 // replaces a bucket's purge marks up to a given index with a single mark; writers may follow
 )
 
 var errEntry = errors.New("malformed entry")

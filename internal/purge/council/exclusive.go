@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"rookery/internal/lib/pause"
+	"rookery/internal/lib/wire"
 	"rookery/internal/object"
 	"rookery/internal/purge"
 )
@@ -37,7 +38,7 @@ func (r Register) Claim(ctx context.Context, bucket string) error {
 	if err != nil || s.o.Alone {
 		return err
 	}
-	return r.commit(ctx, nil, edit{fact: fact{member: s.id, bucket: bucket}})
+	return s.editRegister(ctx, nil, edit{fact: fact{member: s.id, bucket: bucket}})
 }
 
 // Claims returns the buckets that this node has claimed for writing (see Claim), each with the log index of the claim.
@@ -67,7 +68,23 @@ func (r Register) DropClaims(ctx context.Context, claims map[string]uint64) erro
 	for bucket, number := range claims {
 		edits = append(edits, edit{fact{member: s.id, bucket: bucket}, number})
 	}
-	return r.commit(ctx, nil, edits...)
+	return s.editRegister(ctx, nil, edits...)
+}
+
+// Settle tells all nodes that the purges of this node's earlier writes are in the log, so that the merged marks that
+// stood for these purges no longer end stale_if_error. The caller must have no purge left to repeat from its journal.
+// Settle does nothing unless the node's own horizon (see horizon.go) has reached such a mark.
+func (r Register) Settle(ctx context.Context) error {
+	s, err := r.replica()
+	if err != nil {
+		return err
+	}
+	horizon := s.uncommitted.horizon(s.own.council)
+	if !s.o.State.CanSettle(s.id, horizon) {
+		return nil
+	}
+	// The entry drops a claim without a bucket. No such claim exists, so release 0.10.0 passes it on and ignores it.
+	return s.editRegister(ctx, nil, edit{fact{member: s.id}, horizon})
 }
 
 // HasLostWriter reports whether a node that has no lease may still have writes to the bucket in progress (see Claim).
@@ -109,7 +126,7 @@ func (r Register) SetExclusive(ctx context.Context, buckets map[ExclusiveBucket]
 			edits = append(edits, edit{f, number})
 		}
 	}
-	return r.commit(ctx, merges, edits...)
+	return s.editRegister(ctx, merges, edits...)
 }
 
 // ConfirmAll commits a merged mark for each bucket, and waits until this node has applied them.
@@ -117,7 +134,11 @@ func (r Register) ConfirmAll(ctx context.Context, buckets []string) error {
 	if len(buckets) == 0 {
 		return nil
 	}
-	return r.commit(ctx, buckets)
+	s, err := r.replica()
+	if err != nil {
+		return err
+	}
+	return s.editRegister(ctx, buckets)
 }
 
 func (r Register) replica() (*replica, error) {
@@ -128,12 +149,11 @@ func (r Register) replica() (*replica, error) {
 	return c.present()
 }
 
-// commit asks the leader to mark the buckets in the argument merges for revalidation, and then to commit the edits of
-// the register. It waits until this node has applied these log entries.
-func (r Register) commit(ctx context.Context, merges []string, edits ...edit) error {
-	s, err := r.replica()
-	if err != nil || len(merges)+len(edits) == 0 {
-		return err
+// editRegister asks the leader to mark the buckets in the argument merges for revalidation, and then to commit the
+// edits of the register. It waits until this node has applied these log entries.
+func (s *replica) editRegister(ctx context.Context, merges []string, edits ...edit) error {
+	if len(merges)+len(edits) == 0 {
+		return nil
 	}
 	for q := (&request{Op: opRegister, Merges: merges, Edits: encodeEdits(edits...)}); ; {
 		a, err := s.send(ctx, q)
@@ -151,13 +171,22 @@ type applyFunc func(context.Context, raft.Log) (number uint64, response any, err
 
 // proposeEdits commits a merged mark for each bucket in the argument merges. Such a mark makes the nodes revalidate
 // everything that they have cached from the bucket. proposeEdits then commits the edits of the register, if there are
-// any, and returns the index of the last log entry. It works only on the leader.
-func proposeEdits(ctx context.Context, apply applyFunc, merges []string, edits []byte) (number uint64, err error) {
+// any, and returns the index of the last log entry. It works only on the leader. If the marks are made for claims, each
+// mark lists the members that have claimed its bucket.
+func proposeEdits(
+	ctx context.Context, apply applyFunc, merges []string, edits []byte, claims ...fact,
+) (number uint64, err error) {
 	if merges = slices.Compact(slices.Sorted(slices.Values(merges))); len(merges) > maxMerges {
 		merges = []string{object.Every}
 	}
 	for _, bucket := range merges {
-		if number, _, err = apply(ctx, raft.Log{Data: encodeMerge(bucket, purge.ConfirmAll)}); err != nil {
+		entry := encodeMerge(bucket, purge.ConfirmAll)
+		for _, claim := range claims {
+			if bucket == claim.bucket || bucket == object.Every {
+				entry = wire.AppendText(entry, claim.member)
+			}
+		}
+		if number, _, err = apply(ctx, raft.Log{Data: entry}); err != nil {
 			return 0, err
 		}
 	}

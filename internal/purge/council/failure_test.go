@@ -566,10 +566,16 @@ func TestADiskLostByARunningProcess(t *testing.T) {
 		w.purge(leader, "x", time.Second)
 		w.stop(lost)
 		lost.disk, lost.lives = newDisk(), true
+		var apart []string
+		for _, n := range nodes { // otherwise the leader may refill the log before it is checked
+			apart = append(apart, n.name)
+		}
+		w.split(apart...)
 		w.open(lost)
 		if index := lost.state.PurgeIndex(); index != (object.PurgeIndex{}) || lost.purgeMark("x") != 0 || lost.leased() {
 			t.Errorf("with an empty log the state is at %+v", index)
 		}
+		w.split()
 		w.settle(3)
 		if lost.purgeMark("x") != leader.purgeMark("x") {
 			t.Errorf("the mark is %d, want %d", lost.purgeMark("x"), leader.purgeMark("x"))

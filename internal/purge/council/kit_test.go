@@ -132,11 +132,10 @@ type node struct {
 	lives   bool // keep the purge.State and metrics when it is reopened, as in one process
 
 	// The world's mu guards the fields below.
-	up, draining    bool
-	known           bool   // listed by gossip
-	announcedID     string // what gossip says; tests read the Council's id, which never changes
-	council         [16]byte
-	ignoresHorizons bool
+	up, draining bool
+	known        bool   // listed by gossip
+	announcedID  string // what gossip says; tests read the Council's id, which never changes
+	council      [16]byte
 }
 
 const (
@@ -322,8 +321,7 @@ func (w *world) directory(of string) []Member {
 		if n.known {
 			all = append(all, Member{
 				Name: n.name, RaftID: n.announcedID, PeerAddress: n.address, Council: n.council, NoVote: n.noVote,
-				IgnoresHorizons: n.ignoresHorizons,
-				Draining:        n.draining, Failed: !n.up && w.staleAlive != n.name || w.cut[[2]string{of, n.name}],
+				Draining: n.draining, Failed: !n.up && w.staleAlive != n.name || w.cut[[2]string{of, n.name}],
 			})
 		}
 	}

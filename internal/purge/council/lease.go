@@ -19,7 +19,7 @@ var (
 func (s *replica) handleLease(ctx context.Context, from string, q *request) (*response, error) {
 	h := holder{from, q.Process}
 	if f := s.leadership.Load(); f != nil {
-		f.writers.recordRequest(from, q, s.o.State.PurgeIndex().Applied)
+		f.writers.recordRequest(from, q)
 		if from != s.id {
 			f.contacts.recordRequest(h, q.Lags, s.o)
 		}
@@ -126,7 +126,7 @@ func (s *replica) requestLease(ctx context.Context) (*response, error) {
 	lags := hasSlowDisk || refusedBy != "" && refusedBy != leader
 	now := s.o.Now()
 	got, err := s.callLeader(ctx, &request{
-		Op: opLease, Process: s.process, Lags: lags, Horizon: new(s.uncommitted.horizon(s.own.council)),
+		Op: opLease, Process: s.process, Lags: lags, Horizon: s.uncommitted.horizon(s.own.council),
 		Urgent: s.o.State.Leased(now) && !s.o.State.Leased(now.Add(2*s.o.renewEvery())),
 	})
 	switch {

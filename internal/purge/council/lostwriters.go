@@ -1,7 +1,6 @@
 package council
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -45,9 +44,9 @@ func (l lostClaim) isDue(now time.Time) bool {
 }
 
 // recordRequest records what a lease request says about the sender: its horizon (see horizon.go), and whether its lease
-// is about to end. If the request has no horizon, the leader's applied index is used instead.
-func (w *writers) recordRequest(from string, q *request, applied uint64) {
-	w.raiseHorizon(from, *cmp.Or(q.Horizon, &applied))
+// is about to end.
+func (w *writers) recordRequest(from string, q *request) {
+	w.raiseHorizon(from, q.Horizon)
 	if q.Urgent {
 		w.isUrgent.Store(true)
 	}
@@ -95,7 +94,8 @@ func (c cover) commit(ctx context.Context) (tickTerms, error) {
 		}
 	}
 	horizon := applied
-	var overdue []string
+	var overdue []fact
+	var buckets []string
 	for claim := range claims {
 		// This member has lost its lease, and the leader has already marked its bucket for revalidation, which covers
 		// its writes. The member has had no lease since that mark, and its next lease will come from a later tick. So
@@ -107,7 +107,7 @@ func (c cover) commit(ctx context.Context) (tickTerms, error) {
 		own := c.writers.raiseHorizon(claim.member, c.machine.commonHorizon())
 		horizon = min(horizon, own)
 		if !c.tickTimes.waitsUntil(own, now.Add(c.o.Lease)) {
-			overdue = append(overdue, claim.bucket)
+			overdue, buckets = append(overdue, claim), append(buckets, claim.bucket)
 		}
 	}
 	if len(overdue) == 0 {
@@ -119,8 +119,8 @@ func (c cover) commit(ctx context.Context) (tickTerms, error) {
 	if isNew && !c.writers.isUrgent.Load() {
 		return tickTerms{}, errAwaitsHorizons
 	}
-	c.o.Log.Warn("a node's writes may lack their purges: S3 confirms the cached responses once", "buckets", overdue)
-	_, err := proposeEdits(ctx, c.apply, overdue, nil)
+	c.o.Log.Warn("a node's writes may lack their purges: S3 confirms the cached responses once", "buckets", buckets)
+	_, err := proposeEdits(ctx, c.apply, buckets, nil, overdue...)
 	// Grant no lease longer than shortestWait, because S3 may still complete a write after the buckets were marked for
 	// revalidation.
 	return tickTerms{min(c.o.Lease, shortestWait), horizon}, err
@@ -145,7 +145,7 @@ func (c cover) lostWriters(ctx context.Context, claims register) error {
 			ended = append(ended, edit{claim, lost[claim].number})
 		}
 	}
-	if _, err := proposeEdits(ctx, c.apply, buckets, encodeEdits(ended...)); err != nil {
+	if _, err := proposeEdits(ctx, c.apply, buckets, encodeEdits(ended...), due...); err != nil {
 		return fmt.Errorf("cover the writes of a lost node: %w", err)
 	}
 	for _, claim := range due {

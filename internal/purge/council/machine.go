@@ -57,6 +57,11 @@ func (m *machine) Apply(l *raft.Log) any {
 	defer m.endStep(step)
 	if len(l.Data) == 0 {
 		m.register = m.register.with(l.Extensions, l.Index)
+		readFacts(l.Extensions, func(f fact, upTo uint64) {
+			if f.member != "" && f.bucket == "" { // see Register.Settle
+				m.state.Settle(f.member, upTo)
+			}
+		})
 		m.state.Pass(l.Index)
 		return nil
 	}
@@ -74,8 +79,12 @@ func (m *machine) Apply(l *raft.Log) any {
 		m.horizon = max(m.horizon, decodeHorizon(l.Extensions, l.Term))
 		return result
 	case entryMerge:
-		upTo := r.Uint64()
-		m.state.MergeMarks(l.Index, r.Text(), upTo)
+		upTo, bucket := r.Uint64(), r.Text()
+		var writers []string
+		for len(r.Rest()) > 0 {
+			writers = append(writers, r.Text())
+		}
+		m.state.MergeMarks(l.Index, bucket, upTo, writers...)
 		return nil
 	}
 	m.log.Error("skipped a log entry of an unknown kind: upgrade this node",
@@ -96,21 +105,20 @@ func (m *machine) purges(l *raft.Log, step *purge.Step) any {
 	attachDetails(orders, l.Extensions)
 	step.Time = l.AppendedAt
 	outcomes := make([]outcome, len(orders))
-	var all purge.Order
+	var fresh []*purge.Order
 	for i := range orders {
 		o := &orders[i]
 		first := m.recent.add(o, l.Index)
 		outcomes[i] = outcome{Number: first.number, Conflict: first.sum != sumOf(o)}
 		if first.number == l.Index && !outcomes[i].Conflict {
-			all.Soft = o.Soft
-			all.Scopes = append(all.Scopes, o.Scopes...)
+			fresh = append(fresh, o)
 			step.Orders = append(step.Orders, *o)
 		}
 	}
-	if len(all.Scopes) == 0 {
+	if len(fresh) == 0 {
 		m.state.Pass(l.Index)
 	} else {
-		m.state.Apply(l.Index, &all)
+		m.state.Apply(l.Index, fresh...)
 	}
 	return outcomes
 }

@@ -22,9 +22,6 @@ type Member struct {
 	Draining    bool     // true if the node is leaving or has left the cluster
 	Failed      bool     // true if the node does not respond to gossip
 	NoVote      bool     // true if the node must not become a voter
-	// IgnoresHorizons is set for a node whose gossip lacks the flag for horizons. As the leader, it would grant leases
-	// even while a member has writes whose purges are not committed (see horizon.go).
-	IgnoresHorizons bool
 }
 
 // isPresent reports whether the node is running and is not draining.

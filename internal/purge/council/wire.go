@@ -41,9 +41,10 @@ type request struct {
 	Lags       bool   `json:",omitempty"`
 	Leadership string `json:",omitempty"` // for opRelease: the id of the leadership that the request is meant for
 	// Horizon is sent with opLease. It is the log index that the sender had applied when its oldest uncommitted purge
-	// began, or lower (see horizon.go).
-	Horizon *uint64 `json:",omitempty"`
-	Urgent  bool    `json:",omitempty"` // for opLease: the sender's lease is about to end
+	// began, or lower (see horizon.go). A zero must be sent too, because a leader of 0.10.0 replaces a missing horizon
+	// with its own applied index.
+	Horizon uint64
+	Urgent  bool `json:",omitempty"` // for opLease: the sender's lease is about to end
 
 	Merges []string `json:",omitempty"` // for opRegister: the configured buckets to mark for revalidation
 	Edits  []byte   `json:",omitempty"` // for opRegister: the encoded changes to the records of exclusive buckets

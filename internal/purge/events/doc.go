@@ -36,4 +36,22 @@
 //
 // A node cannot see a change that was made and undone while it was down. An operator's purge has no origin ID, so
 // its name also reaches nodes that already show other objects under the bucket's name.
+//
+// # Writes
+//
+// A write gives an event in each bucket that shows the object. S3 reports no size for copies and completed uploads, so
+// the node sends a HEAD before the purge, and waits at most a second.
+//
+// # Keys of other origins
+//
+// A notification also purges buckets with the same name at another origin, whose clients must not learn the object's
+// key (object.StoreViews.Relate). The details of the purge therefore decide what a stream gets:
+//
+//   - An origin ID marks the object as the bucket's own. The stream gets the key if the recording node has the same ID
+//     for the bucket. Otherwise it gets a reset, because the nodes are between two configurations.
+//   - Quiet details give no event, or a reset if they have Resets.
+//   - If there are no details, and the order's id begins with "s3-withholding-", the details were lost. The stream gets
+//     a reset.
+//   - Another "s3-" order without an origin ID, or a "write-" order whose details are lost, gives a reset if another
+//     origin has a bucket of that name, whatever its prefix. Otherwise the stream gets the key.
 package events

@@ -10,6 +10,9 @@
 // therefore all end the lifetimes in the same way: no new verdict arrives.
 //
 // A node that sees a change without an event, or an unreadable event, reports it with its next request (missed.go).
+// Package run/sample looks for such changes.
+//
+// MinIO's buffer for a listener holds as many events as MinIO admits requests, such as 337 with 1 GiB of memory.
 package follow
 
 import (
@@ -41,6 +44,8 @@ type Bucket struct {
 	Origin uint64 // its origin ID
 	// Sources must all be subscribed to. Without any, the bucket is never followed.
 	Sources []Source
+	// IsUnverified reports whether the node cannot see that the store sends the events to the sources. It may be nil.
+	IsUnverified func() bool
 }
 
 // Cluster is what a Follower needs from its node. Safe for concurrent use.
@@ -55,10 +60,11 @@ type Cluster interface {
 
 // Status says whether a node uses a bucket's lifetimes.
 type Status struct {
-	IsFollowed bool
-	Since      time.Time // when IsFollowed last changed
-	Reason     string    // why the bucket is not followed; it may have addresses and a store's own words
-	Summary    string    // the reason in fixed words, which callers without a token may see
+	IsFollowed   bool
+	Since        time.Time // when IsFollowed last changed
+	Reason       string    // why the bucket is not followed; it may have addresses and a store's own words
+	Summary      string    // the reason in fixed words, which callers without a token may see
+	IsUnverified bool      // as in Bucket, so only the sample shows that the events arrive
 }
 
 // trust is a node's copy of the leader's last verdict about a bucket.
@@ -101,7 +107,7 @@ func (f *Follower) Use(buckets []Bucket) {
 	next := map[string]trust{}
 	for _, b := range buckets {
 		if next[b.Name] = (*f.trusts.Load())[b.Name]; next[b.Name].origin != b.Origin {
-			next[b.Name] = trust{Status: notFollowed(time.Now(), errStarting), origin: b.Origin}
+			next[b.Name] = trust{Status: notFollowed(time.Now(), ErrStarting), origin: b.Origin}
 		}
 	}
 	f.trusts.Store(&next)
@@ -142,6 +148,9 @@ func (f *Follower) Run(ctx context.Context) {
 		sent := time.Now()
 		verdicts, err := f.ask(ctx)
 		f.apply(verdicts, sent, err)
+		if err := f.missed.save(); err != nil {
+			f.log.Warn("saving a fallback failed, so a restart of all nodes would end it", "err", err)
+		}
 		wait = askEvery - time.Since(sent)
 	}
 }
@@ -191,6 +200,7 @@ func (f *Follower) apply(verdicts map[string]verdict, sent time.Time, err error)
 			t.subscribed, t.Reason, t.Summary = time.Time{}, errOtherFile.Error(), summary(errOtherFile)
 		default:
 			t.subscribed, t.Reason, t.Summary = sent.Add(v.ValidFor), v.Reason, v.Summary
+			t.IsUnverified = v.IsUnverified
 			if v.MissedAgo > 0 {
 				f.missed.raise(name, sent.Add(-v.MissedAgo))
 			}
@@ -206,7 +216,7 @@ func (f *Follower) apply(verdicts map[string]verdict, sent time.Time, err error)
 
 func (f *Follower) logChange(bucket, before, reason string) {
 	switch {
-	case reason == before, reason == errStarting.Error() && before != "":
+	case reason == before, reason == ErrStarting.Error() && before != "":
 	case reason == "":
 		f.log.Info("following the store's changes, so the bucket's lifetimes apply", "bucket", bucket)
 	default:

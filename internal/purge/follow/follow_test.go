@@ -185,3 +185,23 @@ func TestTheSummaryHasNoTextOfTheStore(t *testing.T) {
 		})
 	}
 }
+
+// A store whose buffer holds 300 events has lost some if that many arrive at once, but not if they are spread out.
+func TestABurstIsMeasuredByTheStoresBuffer(t *testing.T) {
+	for pause, wantListens := range map[time.Duration]int{0: 2, 4 * time.Millisecond: 1} {
+		inBubble(t, pause.String(), func(t *testing.T) {
+			w := newWorld(t, conditions{buffer: 300})
+			w.settle()
+			for i := range 300 {
+				w.send(created(fmt.Sprint(i)))
+				w.elapse(pause)
+			}
+			w.elapse(time.Second)
+			w.change(func(*conditions) {
+				if w.listens != wantListens {
+					t.Errorf("got %d subscriptions, want %d", w.listens, wantListens)
+				}
+			})
+		})
+	}
+}

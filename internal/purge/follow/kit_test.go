@@ -55,6 +55,7 @@ type conditions struct {
 	pingEvery  time.Duration // more than a second for a link that falls behind
 	refusal    error         // of new streams
 	firstLine  string        // of new streams
+	buffer     int           // how many events the store says that it buffers
 }
 
 func newWorld(t *testing.T, c conditions) *world {
@@ -98,11 +99,11 @@ func (w *world) elapse(d time.Duration) {
 }
 
 // Listen implements follow.Store.
-func (w *world) Listen(ctx context.Context) (io.ReadCloser, error) {
+func (w *world) Listen(ctx context.Context, _ bool) (io.ReadCloser, int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.listens++; w.refusal != nil {
-		return nil, w.refusal
+		return nil, 0, w.refusal
 	}
 	lines := make(chan string, 10_000)
 	lines <- w.firstLine
@@ -127,7 +128,7 @@ func (w *world) Listen(ctx context.Context) (io.ReadCloser, error) {
 			}
 		}
 	}()
-	return r, nil
+	return r, w.buffer, nil
 }
 
 // send writes a line to the newest stream.

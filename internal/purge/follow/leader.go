@@ -19,11 +19,12 @@ type Reply struct {
 
 // verdict is what the leader says about a bucket.
 type verdict struct {
-	Origin    uint64
-	ValidFor  time.Duration // how much longer the subscription counts; 0 if there is none
-	MissedAgo time.Duration // the age of the last change without an event; 0 if there is none
-	Reason    string        // why the bucket is not followed; "" if it is
-	Summary   string        // see Status.Summary
+	Origin       uint64
+	ValidFor     time.Duration // how much longer the subscription counts; 0 if there is none
+	MissedAgo    time.Duration // the age of the last change without an event; 0 if there is none
+	Reason       string        // why the bucket is not followed; "" if it is
+	Summary      string        // see Status.Summary
+	IsUnverified bool          // see Status.IsUnverified
 }
 
 // leader is the part of a Follower that only works while its node leads. Only Follower.Run calls lead, mark and resign.
@@ -98,7 +99,7 @@ func (l *leader) state(b Bucket, now time.Time) (since time.Time, validFor time.
 	validFor, err = trustFor, errNoSource
 	for _, source := range b.Sources {
 		if l.running[source] == nil {
-			return since, 0, errStarting
+			return since, 0, ErrStarting
 		}
 		var own time.Time
 		var left time.Duration
@@ -151,9 +152,9 @@ func (l *leader) verdicts(m *missed) map[string]verdict {
 	for _, b := range l.buckets {
 		since, validFor, err := l.state(b, now)
 		if err == nil && l.lacksMark(b.Name, since, now, m) {
-			err = errStarting
+			err = ErrStarting
 		}
-		v := verdict{Origin: b.Origin}
+		v := verdict{Origin: b.Origin, IsUnverified: b.IsUnverified != nil && b.IsUnverified()}
 		if err == nil {
 			v.ValidFor = validFor
 		}

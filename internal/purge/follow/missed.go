@@ -2,6 +2,8 @@ package follow
 
 import (
 	"context"
+	"fmt"
+	"maps"
 	"net/url"
 	"sync"
 	"time"
@@ -18,6 +20,10 @@ const missedFor = 10 * time.Minute
 type missed struct {
 	mu sync.Mutex
 	at map[string]time.Time
+
+	// Only Follower.Run uses these, once it has begun.
+	note  Note // keeps the times over a restart; may be nil
+	saved map[string]time.Time
 }
 
 func (m *missed) last(bucket string) time.Time {
@@ -56,6 +62,34 @@ func (m *missed) decode(ages url.Values) {
 	}
 }
 
+// Note stores one value on the node's disk.
+type Note interface {
+	Load(v any) error
+	Save(v any) error
+}
+
+// KeepFallbacks makes the fallbacks outlast a restart of all nodes. Call it before Run.
+func (f *Follower) KeepFallbacks(note Note) {
+	m := &f.missed
+	m.note = note
+	_ = note.Load(&m.saved) // after an error, the merged mark of the new subscription still covers the past
+	for bucket, at := range m.saved {
+		m.raise(bucket, time.Now().Add(-max(0, time.Since(at))))
+	}
+}
+
+// save stores the times if one has advanced by more than the jitter of the exchanges with the leader.
+func (m *missed) save() error {
+	m.mu.Lock()
+	all := maps.Clone(m.at)
+	m.mu.Unlock()
+	if m.note == nil || maps.EqualFunc(all, m.saved, func(a, b time.Time) bool { return a.Sub(b) < trustFor }) {
+		return nil
+	}
+	m.saved = all
+	return m.note.Save(all)
+}
+
 // Observe records the writes and events among the purges of a step. It does not block.
 func (f *Follower) Observe(step *purge.Step) {
 	if len(*f.trusts.Load()) > 0 {
@@ -63,10 +97,26 @@ func (f *Follower) Observe(step *purge.Step) {
 	}
 }
 
-// Changed says that S3 has replaced a cached version that no purge or merged mark covers, so that S3 has confirmed it
-// under the present subscription. The zero version stands for a cached 404. If no event follows, the bucket falls back.
-// bucket is the configured name, and s3Timeout is as for written.Log.Expect. Changed does not block.
+// Changed says that S3 has replaced or deleted a cached version that no purge or merged mark covers, so that S3 has
+// confirmed it under the present subscription. The zero version stands for a cached 404. If no event follows, the
+// bucket falls back. bucket is the configured name, and s3Timeout is as for written.Log.Expect. Changed does not block.
 func (f *Follower) Changed(bucket string, key object.Key, old object.Version, s3Timeout time.Duration) {
+	key, seen := key.Clone(), f.state.PurgeIndex()
+	f.expect(bucket, key, old, s3Timeout, func() bool { return f.state.IsMergedSince(key.Bucket, seen) })
+}
+
+// ListChanged is Changed for a cached page of a list, with its purge index. Any later purge below the list's prefix
+// explains the change.
+func (f *Follower) ListChanged(bucket string, q *object.Query, index object.PurgeIndex, s3Timeout time.Duration) {
+	name, prefix := q.Key.Bucket, q.List.Prefix
+	key, page := object.Key{Bucket: name, Name: prefix + "*"}, object.VersionOf(fmt.Sprint(index), 0)
+	f.expect(bucket, key, page, s3Timeout, func() bool { return !f.state.UntouchedUnder(name, prefix, index) })
+}
+
+// expect makes a bucket fall back unless an event for the key arrives in time, or isExplained returns true by then.
+func (f *Follower) expect(
+	bucket string, key object.Key, old object.Version, s3Timeout time.Duration, isExplained func() bool,
+) {
 	isSubscribed := func() bool {
 		t := (*f.trusts.Load())[bucket]
 		return t.isSubscribed(time.Now())
@@ -74,10 +124,9 @@ func (f *Follower) Changed(bucket string, key object.Key, old object.Version, s3
 	if !isSubscribed() {
 		return
 	}
-	key, seen := key.Clone(), f.state.PurgeIndex()
 	f.changes.Expect(key, old, s3Timeout, func() {
 		// A gap explains the missing event, and its merged mark has covered the change.
-		if !isSubscribed() || f.state.IsMergedSince(key.Bucket, seen) {
+		if !isSubscribed() || isExplained() {
 			return
 		}
 		if time.Since(f.missed.last(bucket)) >= time.Minute {

@@ -9,8 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"rookery/internal/lib/pause"
 	"rookery/internal/object"
@@ -23,14 +26,14 @@ const (
 	pingEvery, pingSlack = time.Second, 100 * time.Millisecond
 	// maxSilence is by how much the pings may fall behind, and firstSilence is the wait for the first one.
 	maxSilence, firstSilence = 4 * time.Second, 10 * time.Second
-	// maxBurst is how many events may arrive between two pings. MinIO drops events without a sign once its buffers for
-	// a listener are full, and these hold a few thousand.
-	maxBurst = 1000
-	// writeLead is how long events wait for the purges of the cluster's own writes. MinIO sends a write's event
-	// together with its response, and an event that overtakes the write's purge costs a second one.
+	// MinIO drops events without a sign once its buffer for a listener is full. It is a gap if three quarters of that
+	// buffer arrive at once, or if more than the whole arrives in each second. maxBuffer is the most that is assumed.
+	maxBuffer = 1000
+	// writeLead is how long the events of the cluster's own writes wait for the purges of these. MinIO sends a write's
+	// event together with its response, and an event that overtakes the write's purge costs a second one.
 	writeLead = 50 * time.Millisecond
 	// maxWaiting is how many lines may wait for their commit, and maxLineBytes limits each.
-	maxWaiting, maxLineBytes = 4 * maxBurst, 64 << 10
+	maxWaiting, maxLineBytes = 4 * maxBuffer, 64 << 10
 )
 
 var (
@@ -44,7 +47,8 @@ var (
 
 // Store opens MinIO's stream of events, with a ping each second. The errors are those of a read.
 type Store interface {
-	Listen(ctx context.Context) (io.ReadCloser, error)
+	// Listen also returns how many events the store buffers for the stream, or 0 if that is unknown.
+	Listen(ctx context.Context, onlyBuckets bool) (stream io.ReadCloser, buffer int, err error)
 }
 
 // Purger commits the purges for events. Safe for concurrent use.
@@ -59,19 +63,24 @@ type Stream struct {
 	Store    Store
 	Endpoint string
 	Purger   Purger
-	// HasWriters says that clients may write through the cluster.
-	HasWriters bool
+	// OnlyBuckets selects the events of deleted buckets. A stream with a prefix lacks these, because they have no key.
+	OnlyBuckets bool
+	// HasSignedWriters says that clients may send writes through the cluster that they have signed for the store. The
+	// events of these look like those of direct writers.
+	HasSignedWriters bool
 }
 
 // line is a line of the stream: some records, or a ping.
 type line struct {
 	records []json.RawMessage
+	isOwn   bool      // a node has made the change
 	asOf    time.Time // set for a ping: the store has sent all events from before this time
 }
 
 // Subscribe implements Source. One goroutine reads the stream without ever waiting for the other, which commits.
-func (s Stream) Subscribe(ctx context.Context, caughtUp func(time.Time)) error {
-	ctx, end := context.WithCancelCause(ctx)
+// A gap does not cancel a commit, because the council would take that for a loss of its quorum.
+func (s Stream) Subscribe(running context.Context, caughtUp func(time.Time)) error {
+	ctx, end := context.WithCancelCause(running)
 	lines := make(chan line, maxWaiting)
 	var reading sync.WaitGroup
 	defer reading.Wait()
@@ -81,7 +90,7 @@ func (s Stream) Subscribe(ctx context.Context, caughtUp func(time.Time)) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case first := <-lines:
-			asOf, err := s.commit(ctx, first, lines)
+			asOf, err := s.commit(running, first, lines)
 			if err != nil {
 				end(err)
 			}
@@ -98,7 +107,7 @@ func (s Stream) commit(ctx context.Context, first line, more <-chan line) (asOf 
 	for range len(more) {
 		all = append(all, <-more)
 	}
-	if s.HasWriters {
+	if s.HasSignedWriters || slices.ContainsFunc(all, func(l line) bool { return l.isOwn }) {
 		_ = pause.For(ctx, writeLead) // the commit fails if ctx has ended
 	}
 	batch := s.Purger.NewBatch(s.Endpoint)
@@ -117,7 +126,7 @@ func (s Stream) commit(ctx context.Context, first line, more <-chan line) (asOf 
 func (s Stream) read(ctx context.Context, end context.CancelCauseFunc, lines chan<- line) error {
 	silence := time.AfterFunc(firstSilence, func() { end(errSilent) })
 	defer silence.Stop()
-	body, err := s.Store.Listen(ctx)
+	body, buffer, err := s.Store.Listen(ctx, s.OnlyBuckets)
 	switch refused, ok := errors.AsType[*object.OriginError](err); {
 	case ok && refused.Code == "AccessDenied":
 		return fmt.Errorf("%w: %w", errDenied, err)
@@ -130,17 +139,19 @@ func (s Stream) read(ctx context.Context, end context.CancelCauseFunc, lines cha
 	in := bufio.NewScanner(body)
 	in.Buffer(nil, maxLineBytes)
 	var asOf time.Time
-	for events := 0; in.Scan(); {
+	buffer = min(cmp.Or(buffer, maxBuffer), maxBuffer)
+	room := rate.NewLimiter(rate.Limit(buffer), buffer*3/4)
+	for in.Scan() {
 		l, err := parseLine(in.Bytes())
 		switch {
 		case err != nil:
 			return err
 		case len(l.records) == 0:
-			asOf, events = afterPing(asOf), 0
+			asOf = afterPing(asOf)
 			l.asOf = asOf
 			silence.Reset(time.Until(asOf.Add(maxSilence)))
 		}
-		if events += len(l.records); events > maxBurst || len(lines) == cap(lines) {
+		if !room.AllowN(time.Now(), len(l.records)) || len(lines) == cap(lines) {
 			return errBurst
 		}
 		lines <- l
@@ -167,5 +178,6 @@ func parseLine(text []byte) (line, error) {
 	case bytes.Contains(text, []byte(`"eventName":"s3:BucketRemoved`)):
 		return line{}, errRemoved
 	}
-	return line{records: message.Records}, nil
+	isOwn := bytes.Contains(text, []byte(`"userAgent":"`+object.WriterAgent+`"`))
+	return line{records: message.Records, isOwn: isOwn}, nil
 }

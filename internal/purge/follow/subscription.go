@@ -23,9 +23,14 @@ type Source interface {
 // ErrRefused is wrapped by the error of a Source that will keep failing until an operator acts.
 var ErrRefused = errors.New("the store does not send its events")
 
-// These are the reasons for which a bucket is not followed, besides the errors of a Source.
+// ErrSettling is the error of a Source whose store may not have applied its new settings yet.
+var ErrSettling = errors.New("the bucket's notifications were mended less than 5 minutes ago")
+
+// ErrStarting is the reason while a subscription begins. A Source returns it for a gap that is no fault.
+var ErrStarting = errors.New("the subscription is starting")
+
+// These are the further reasons for which a bucket is not followed, besides the errors of a Source.
 var (
-	errStarting  = errors.New("the subscription is starting")
 	errBehind    = errors.New("the events are more than 8 s behind")
 	errNoSource  = errors.New("no queue is configured for the store: add one to events.sqs")
 	errNoLeader  = errors.New("the cluster has no leader to hold the subscription")
@@ -37,7 +42,7 @@ var (
 // summary returns a text for err that has no addresses, no configuration values and no free text from a store.
 func summary(err error) string {
 	for _, fixed := range []error{
-		errStarting, errBehind, errNoSource, errNoLeader, errOtherFile, errMissed, errNoReply,
+		ErrStarting, ErrSettling, errBehind, errNoSource, errNoLeader, errOtherFile, errMissed, errNoReply,
 		errSilent, errBurst, errRemoved, errNotStream, errDenied, ErrRefused,
 	} {
 		if errors.Is(err, fixed) {
@@ -60,7 +65,7 @@ type subscription struct {
 func subscribe(ctx context.Context, source Source) *subscription {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	s := &subscription{stop: func() { cancel(); running.Wait() }, err: errStarting}
+	s := &subscription{stop: func() { cancel(); running.Wait() }, err: ErrStarting}
 	running.Go(func() {
 		for wait := firstRetry; ; wait = min(2*wait, lastRetry) {
 			err := source.Subscribe(ctx, s.catchUp)

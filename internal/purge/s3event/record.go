@@ -101,7 +101,8 @@ func parseEvent(raw json.RawMessage, hasPlainKeys bool) (event, error) {
 		return event{}, errors.New("no eventName")
 	case unnamed && slices.ContainsFunc(ofObjects, func(k string) bool { return strings.HasPrefix(kind, k) }):
 		return event{}, errors.New("no name of a bucket or no key of an object")
-	case unnamed, strings.HasPrefix(kind, "ObjectAccessed"): // MinIO reports reads, those of the nodes too
+	// MinIO reports reads, those of the nodes too. An upload in parts changes its object only with ObjectCreated.
+	case unnamed, strings.HasPrefix(kind, "ObjectAccessed"), strings.HasPrefix(kind, "MultipartUpload:"):
 		return event{}, nil
 	}
 	e := event{buckets: at.buckets(), details: at.details(kind)}

@@ -11,4 +11,7 @@
 //
 // The client of SQS is created in the first round. So a broken credential chain is a failing queue, and fails neither
 // the start nor a reload. A stop cancels the poll, and gives received messages two seconds.
+//
+// With the setting warm, a node warms four objects at a time for each queue. It skips new ones while 1,000 wait, and
+// does not retry.
 package sqs

@@ -16,6 +16,7 @@ import (
 func TestABucketWhoseCredentialsAreAllRevokedStaysClosed(t *testing.T) {
 	cfg, _, err := config.Parse("c.yaml", []byte(`
 node: {name: n}
+cache: {ttl: 1h}
 jwt: {enabled: true, audience: a, algorithm: HS256, secret: "${A}1"}
 sessions: {keys: [{id: s, secret: "${A}2"}]}
 buckets:
@@ -43,7 +44,7 @@ buckets:
 func TestAPublicBucketClosesBeforeTheRestart(t *testing.T) {
 	const secret = "0123456789abcdef0123456789abcdef"
 	parse := func(top, rules string) *config.Config {
-		text := top + "\nbuckets: [{name: b, s3: {bucket: b}, auth: {" + rules + "}}]"
+		text := top + "\ncache: {ttl: 1h}\nbuckets: [{name: b, s3: {bucket: b}, auth: {" + rules + "}}]"
 		cfg, _, err := config.Parse("c.yaml", []byte(text), func(string) (string, bool) { return "", false })
 		testkit.Must(t, err)
 		return cfg

@@ -18,7 +18,7 @@ func (m *Member) directory() []council.Member {
 	for i, node := range list {
 		to[i] = council.Member{
 			Name: node.Name, RaftID: raftID(node.Name, node.Disk), PeerAddress: node.PeerAddress,
-			Zone: node.Zone, Council: node.Council, NoVote: node.NoVote, IgnoresHorizons: !node.ObeysHorizons,
+			Zone: node.Zone, Council: node.Council, NoVote: node.NoVote,
 			Draining: node.State == cluster.Draining, Failed: node.State == cluster.Failed,
 		}
 	}

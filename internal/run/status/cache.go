@@ -15,7 +15,7 @@ type Cache struct {
 	Store   *store.Store
 	Purges  *purge.State
 	Current Current
-	// IsFollowed reports whether the lifetimes of a bucket with the profile followed hold now.
+	// IsFollowed reports whether the TTLs of a bucket with the profile followed hold now.
 	IsFollowed func(bucket string, origin uint64) bool
 }
 

@@ -8,15 +8,19 @@ import (
 	"time"
 
 	"rookery/internal/object"
-	"rookery/internal/obs/history"
 	"rookery/internal/origin/s3client"
 )
 
-// A bucket's score is the number of different names that S3 has denied, and halves with each read that it allows. So
-// the order of the reads decides, and neither hits nor the misses before a change of rights can hide it.
+// stateSpan is how far a bucket's state at S3 looks back.
+const stateSpan = time.Minute
+
+// A bucket's score is the number of reads that S3 has denied within stateSpan, and halves with each read that it
+// allows. So the order of the reads decides, and neither hits nor the misses before a change of rights can hide it.
 const (
 	// deniedScore is the score from which S3 counts as denying nearly all reads.
 	deniedScore = 10
+	// quietScore replaces deniedScore if S3 has allowed no read within stateSpan.
+	quietScore = 3
 	// maxScore is so low that two allowed reads bring any score below deniedScore.
 	maxScore = 32
 )
@@ -26,16 +30,16 @@ const (
 // use.
 type Denials struct {
 	mu       sync.Mutex
-	byBucket map[string]denialScore
+	byBucket map[string]*denialScore
 }
 
 type denialScore struct {
-	keys   []object.Key // the oldest first
-	denied time.Time    // the last denial
+	denied  []time.Time // the oldest first
+	allowed time.Time   // the last allowed read
 }
 
-// newest returns the last n keys.
-func (s denialScore) newest(n int) []object.Key { return s.keys[len(s.keys)-n:] }
+// keepNewest keeps at most n denials.
+func (s *denialScore) keepNewest(n int) { s.denied = s.denied[max(0, len(s.denied)-n):] }
 
 // Count counts S3's reply to one of the node's own requests for a configured bucket. Lists are left out, because they
 // need another right.
@@ -48,32 +52,37 @@ func (d *Denials) Count(bucket string, r *object.Reply) {
 	isArchived := ok && refused.Code == "InvalidObjectState" // S3 checks the right first
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	switch s := d.current(bucket); {
-	case isDenied && !isArchived:
-		if d.byBucket == nil {
-			d.byBucket = map[string]denialScore{}
-		}
-		if !slices.Contains(s.keys, r.Key) {
-			s.keys = append(s.keys, r.Key)
-		}
-		d.byBucket[bucket] = denialScore{s.newest(min(len(s.keys), maxScore)), time.Now()}
-	case len(s.keys) > 0:
-		d.byBucket[bucket] = denialScore{s.newest(len(s.keys) / 2), s.denied}
+	s := d.scoreOf(bucket)
+	if isDenied && !isArchived {
+		s.denied = append(s.denied, time.Now())
+		s.keepNewest(maxScore)
+		return
 	}
+	s.allowed = time.Now()
+	s.keepNewest(len(s.denied) / 2)
 }
 
 // DeniesReads reports whether S3 has denied nearly all of the latest reads of a bucket.
 func (d *Denials) DeniesReads(bucket string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return len(d.current(bucket).keys) >= deniedScore
+	s := d.scoreOf(bucket)
+	if time.Since(s.allowed) >= stateSpan {
+		return len(s.denied) >= quietScore
+	}
+	return len(s.denied) >= deniedScore
 }
 
-// current returns a bucket's score, which ends history.RecentSpan after the last denial. The caller holds mu.
-func (d *Denials) current(bucket string) denialScore {
-	s := d.byBucket[bucket]
-	if len(s.keys) > 0 && time.Since(s.denied) > history.RecentSpan {
-		return denialScore{}
+// scoreOf returns a bucket's score, without the denials before stateSpan. The caller holds mu.
+func (d *Denials) scoreOf(bucket string) *denialScore {
+	if d.byBucket == nil {
+		d.byBucket = map[string]*denialScore{}
 	}
+	s := d.byBucket[bucket]
+	if s == nil {
+		s = new(denialScore)
+		d.byBucket[bucket] = s
+	}
+	s.denied = slices.DeleteFunc(s.denied, func(at time.Time) bool { return time.Since(at) >= stateSpan })
 	return s
 }

@@ -1,7 +1,6 @@
 package status
 
 import (
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -11,20 +10,15 @@ import (
 )
 
 // countReplies counts a reply for each letter: an allowed read, a denied one, a missing object, an archived one, or a
-// list. Each has a name of its own, except that each digit is a denied read of one name.
+// list. All have the same name.
 func countReplies(d *Denials, letters string) {
 	replies := map[rune]object.Reply{
 		'g': {Err: &object.OriginError{Status: 403, Code: "InvalidObjectState"}},
 		'a': {}, 'd': {Err: &object.OriginError{Status: 403}}, 'm': {Err: &object.OriginError{Status: 404}},
 		'l': {Query: new(object.Query)}, 'L': {Query: new(object.Query), Err: &object.OriginError{Status: 403}},
 	}
-	for i, letter := range letters {
-		reply, ok := replies[letter]
-		reply.Key.Name = "name-" + strconv.Itoa(i)
-		if !ok {
-			reply = object.Reply{Key: object.Key{Name: string(letter)}, Err: replies['d'].Err}
-		}
-		d.Count("b", &reply)
+	for _, letter := range letters {
+		d.Count("b", new(replies[letter]))
 	}
 }
 
@@ -34,11 +28,10 @@ func TestWhenS3DeniesNearlyAllReads(t *testing.T) {
 		replies string
 		want    bool
 	}{
-		"one name":           {times("0", 100), false},
-		"nine names":         {times("012345678", 100), false},
-		"ten names":          {times("0123456789", 100), true},
 		"archived":           {times("g", 100), false},
-		"too few":            {times("d", 9), false},
+		"too few":            {"dd", false},
+		"none allowed":       {"ddd", true},
+		"few after allowed":  {"a" + times("d", 9), false},
 		"after many allowed": {times("a", 1000) + times("d", 10), true},
 		"nearly all":         {times(times("d", 19)+"a", 5), true},
 		"half":               {times("ad", 1000), false},
@@ -46,11 +39,13 @@ func TestWhenS3DeniesNearlyAllReads(t *testing.T) {
 		"lists are allowed":  {times("dl", 10), true},
 		"lists are denied":   {times("L", 100), false},
 	} {
-		var d Denials
-		countReplies(&d, c.replies)
-		if got := d.DeniesReads("b"); got != c.want || d.DeniesReads("other") {
-			t.Errorf("%s: got %t, want %t, and only for this bucket", name, got, c.want)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			var d Denials
+			countReplies(&d, c.replies)
+			if got := d.DeniesReads("b"); got != c.want || d.DeniesReads("other") {
+				t.Errorf("%s: got %t, want %t, and only for this bucket", name, got, c.want)
+			}
+		})
 	}
 }
 
@@ -62,10 +57,27 @@ func TestDenialsOfAStrangerAreSoonForgotten(t *testing.T) {
 			t.Error("got a warning after two allowed reads, want none")
 		}
 		countReplies(&d, strings.Repeat("d", 10_000))
-		time.Sleep(5*time.Minute + 1)
+		time.Sleep(time.Minute)
 		countReplies(&d, "d")
 		if d.DeniesReads("b") {
-			t.Error("got a warning for one denial after five minutes, want none")
+			t.Error("got a warning for one denial after a minute, want none")
+		}
+	})
+}
+
+func TestRareDenialsWarnWithinAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var d Denials
+		countReplies(&d, strings.Repeat("a", 1000))
+		for range 4 {
+			if d.DeniesReads("b") {
+				t.Error("got a warning for few denials beside allowed reads, want none")
+			}
+			time.Sleep(15 * time.Second)
+			countReplies(&d, "d")
+		}
+		if !d.DeniesReads("b") {
+			t.Error("got no warning after a minute with only denied reads, want one")
 		}
 	})
 }

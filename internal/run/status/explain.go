@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"rookery/admin"
 	"rookery/internal/config"
+	"rookery/internal/derive/compress"
 	"rookery/internal/object"
 	"rookery/internal/origin"
 	"rookery/node"
@@ -22,12 +24,13 @@ import (
 type Explainer struct {
 	Node    *node.Node
 	Nodes   *Nodes
+	Copies  *Copies
 	Store   *store.Store
 	Current Current
 }
 
-// Explain returns what is cached of an object, how its next reads will be served, and why. It asks S3 unless all
-// clients get hits. The caller has checked that the operator may read the object.
+// Explain returns what is cached of an object, how its next reads will be served, and why. It also compares the object
+// with the one at S3. The caller has checked that the operator may read the object.
 func (e *Explainer) Explain(ctx context.Context, key object.Key) (v admin.Explanation) {
 	cfg, origins := e.Current()
 	b := cfg.Bucket(key.Bucket)
@@ -37,16 +40,16 @@ func (e *Explainer) Explain(ctx context.Context, key object.Key) (v admin.Explan
 	}
 	p := newPolicy(cfg, b, key.Name, e.Store.Stats().HotObjectBytes)
 	o := outlook{key: e.Node.WithOriginID(key), inventory: e.Node.Inventory(), policy: p}
-	var nodes []admin.NodeView
-	o.Cached, nodes = e.gather(ctx, o.key)
+	nodes := e.gather(ctx, &o)
 	o.unleased, p.fallback = slices.Contains(leaseless(nodes), o.Node), fallbackText(b.Name, nodes)
-	info := o.Info
-	if !o.isHitForAll() {
-		o.current, o.status, v.Reasons = askS3(ctx, origins[b.Name], key, p)
-		info, v.S3Status = o.current, o.status
+	o.current, o.status, v.Reasons = askS3(ctx, origins[b.Name], key, p)
+	info := o.current
+	if o.isHitForAll() {
+		info = o.Info
 	}
 	v.State, v.Text = o.state()
-	v.Cached, v.NextReads = o.IsWhole(), []admin.NextRead{o.nextRead(admin.S3Client), o.nextRead(admin.HTTPClient)}
+	v.Cached, v.S3Status, v.Change = o.IsWhole(), o.status, o.change()
+	v.NextReads = o.nextReads(e.encodedReads(ctx, &o))
 	if v.State == admin.StateError {
 		v.CachedStatus = o.Absence.Status
 	}
@@ -57,17 +60,48 @@ func (e *Explainer) Explain(ctx context.Context, key object.Key) (v admin.Explan
 	if v.Reasons = p.notStored(info); len(v.Reasons) > 0 {
 		return v
 	}
-	v.Reasons = slices.Concat(e.notCached(&o, nodes), p.confirmed(info), withoutLease(b, nodes))
+	v.Reasons = slices.Concat(e.notCached(&o, nodes), p.revalidated(info), withoutLease(b, nodes))
 	return v
 }
 
 // gather asks for the cached data and the nodes' states at the same time, so that a silent node delays it only once.
-func (e *Explainer) gather(ctx context.Context, key object.Key) (cached node.Cached, nodes []admin.NodeView) {
+func (e *Explainer) gather(ctx context.Context, o *outlook) (nodes []admin.NodeView) {
 	var asking sync.WaitGroup
 	asking.Go(func() { nodes = e.Nodes.All(ctx) })
-	cached = e.Node.Survey(ctx, key)
+	asking.Go(func() { o.copies = e.Copies.Of(ctx, o.key) })
+	o.Cached = e.Node.Survey(ctx, o.key)
+	o.hasFirstPart = o.IsWhole() || e.hasFirstPart(ctx, o)
 	asking.Wait()
-	return cached, nodes
+	return nodes
+}
+
+// hasFirstPart reports whether the bytes are cached that the key's owner sends itself, up to another node's extent.
+func (e *Explainer) hasFirstPart(ctx context.Context, o *outlook) bool {
+	if o.Bytes == 0 || o.Silent != "" {
+		return false
+	}
+	end := int64(object.ExtentBytes)
+	for end < o.Info.Size && slices.Index(e.Node.Owners(o.key, object.ExtentOf(end)), o.Node) == 0 {
+		end += object.ExtentBytes
+	}
+	return end < o.Info.Size && o.inventory.Has(ctx, o.key, o.Info, 0, end)
+}
+
+// encodedReads predicts the next read for each encoding in which the bucket serves the object.
+func (e *Explainer) encodedReads(ctx context.Context, o *outlook) (reads []admin.NextRead) {
+	options, info := compress.Options(o.policy.bucket.Compress), cmp.Or(o.Info, o.current)
+	if info == nil || o.Silent != "" || !options.ReadsVariant(o.key.Name, info) {
+		return nil
+	}
+	for _, encoding := range options.Encodings {
+		key := o.key
+		key.Variant = options.Variant(encoding)
+		outcome, status, text := o.predictVariant(key, new(e.Node.Survey(ctx, key)))
+		read := newNextRead(admin.ClientKind(encoding), outcome, status, text)
+		read.Text = "The next read with `Accept-Encoding: " + encoding + "` " + read.Text + "."
+		reads = append(reads, read)
+	}
+	return reads
 }
 
 // notCached returns why the cache lacks an object that S3 has and that may be stored; nil if it has all bytes.
@@ -139,7 +173,7 @@ func leaseless(nodes []admin.NodeView) (names []string) {
 	return names
 }
 
-// withoutLease returns a reason if some nodes must have their hits confirmed.
+// withoutLease returns a reason if some nodes must revalidate their hits.
 func withoutLease(b *config.Bucket, nodes []admin.NodeView) []admin.CacheReason {
 	names := leaseless(nodes)
 	if len(names) == 0 || b.StaleWithoutLease {
@@ -147,6 +181,6 @@ func withoutLease(b *config.Bucket, nodes []admin.NodeView) []admin.CacheReason 
 	}
 	return []admin.CacheReason{{
 		Effect: admin.EffectConfirmed,
-		Text:   "S3 confirms each read through a node that has no lease: " + strings.Join(names, ", ") + ".",
+		Text:   "A node that has no lease revalidates each read: " + strings.Join(names, ", ") + ".",
 	}}
 }

@@ -20,6 +20,7 @@ func (h *Health) followed() (all []admin.Followed) {
 	for _, name := range slices.Sorted(maps.Keys(buckets)) {
 		s := buckets[name]
 		b := admin.Followed{Bucket: name, IsFollowed: s.IsFollowed, Since: s.Since.UTC(), Reason: s.Summary}
+		b.IsSampleOnly = s.IsFollowed && s.IsUnverified
 		all = append(all, b)
 	}
 	return all
@@ -52,7 +53,7 @@ func fallbackText(bucket string, nodes []admin.NodeView) string {
 	if names == nil {
 		return ""
 	}
-	return fmt.Sprintf("S3 confirms each read through %s, because the bucket has `cache.profile: followed` and %s.",
+	return fmt.Sprintf("Each read through %s is revalidated, because the bucket has `cache.profile: followed` and %s.",
 		strings.Join(names, ", "), why)
 }
 

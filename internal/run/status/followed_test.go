@@ -18,7 +18,7 @@ func TestOnlyALastingFallbackIsAFault(t *testing.T) {
 				"broken":   {Since: time.Now().Add(-time.Minute), Summary: "it has failed", Reason: "dial 10.1.2.3"},
 			}
 		}}
-		if got := fallbacks(h.followed()); len(got) != 1 || !strings.Contains(got[0], "bucket broken: it has failed.") {
+		if got := fallbacks(h.followed()); len(got) != 1 || !strings.Contains(got[0], "bucket broken is revalidated: it has failed.") {
 			t.Errorf("got the faults %q, want only the summary of the broken bucket", got)
 		}
 		var page strings.Builder

@@ -38,11 +38,14 @@ type nodeForecast struct {
 	Began     time.Time
 	Counts    forecast.Counts
 	DiskBytes int64
+	// Ledger has the node's counts for the time of its simulation; nil if they are unknown.
+	Ledger *savings.Counts
 }
 
 func (f *Forecasts) own() nodeForecast {
 	counts, began := f.Forecast.Counts()
-	return nodeForecast{began, counts, f.DiskBytes}
+	counted, _ := f.Savings.Ledger.SinceStart(began) // Savings.Sum reports a ledger that cannot be read
+	return nodeForecast{began, counts, f.DiskBytes, counted}
 }
 
 // Sum adds up the simulations of all nodes, and the ledgers of the same time.
@@ -58,6 +61,11 @@ func (f *Forecasts) Sum(ctx context.Context) (admin.Forecasts, error) {
 		}
 		sum.Counts.Add(&other.Counts)
 		sum.DiskBytes += other.DiskBytes
+		if sum.Ledger == nil || other.Ledger == nil {
+			sum.Ledger = nil
+		} else {
+			sum.Ledger.Add(other.Ledger)
+		}
 		return nil
 	})
 	ledgers, err := f.Savings.Sum(ctx, savings.Query{
@@ -65,6 +73,9 @@ func (f *Forecasts) Sum(ctx context.Context) (admin.Forecasts, error) {
 	})
 	if err != nil {
 		return admin.Forecasts{}, err
+	}
+	if sum.Ledger != nil { // the whole ledgers also have the reads before a restart, which no node has simulated
+		ledgers.Sum = savings.Sum{0: {{}: *sum.Ledger}}
 	}
 	maps.Copy(ledgers.Missing, missing)
 	if ledgers.Synthetic {

@@ -51,6 +51,8 @@ type Health struct {
 	// RefusedConfig and RefusedSecrets return why the latest configuration, or a changed file with secrets, is not
 	// in use; nil if it is.
 	RefusedConfig, RefusedSecrets func() *string
+	// OnlyRestartWaits reports whether a refused configuration is in use except for the keys that need a restart.
+	OnlyRestartWaits func() bool
 	// Unseen returns the last change that has contradicted a bucket's exclusive profile; nil if there was none.
 	Unseen func() *UnseenChange
 	// Following returns the state of each bucket with the profile followed.
@@ -191,7 +193,9 @@ func (h *Health) unseenWriters() []string {
 
 // refusals lists the changed files that are not in use.
 func (h *Health) refusals() (all []string) {
-	if why := h.RefusedConfig(); why != nil {
+	if why := h.RefusedConfig(); why != nil && h.OnlyRestartWaits() {
+		all = append(all, restartNeeded.text(*why))
+	} else if why != nil {
 		all = append(all, reloadRefused.text(*why))
 	}
 	if why := h.RefusedSecrets(); why != nil {

@@ -11,6 +11,7 @@ import (
 
 	"rookery/admin"
 	"rookery/cluster"
+	"rookery/internal/origin"
 	"rookery/internal/peer/mesh"
 	"rookery/internal/purge"
 )
@@ -69,6 +70,19 @@ func (n *Nodes) withUnlisted(members []cluster.Member) []cluster.Member {
 	return members
 }
 
+// Stopped implements admin.Options.Stopped.
+func (n *Nodes) Stopped() (all []admin.StoppedNode) {
+	members := n.Gossip()
+	for name, seen := range n.Sightings.latest(time.Now()) {
+		isMember := slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Name == name })
+		if seen.HasLeft && !isMember && time.Since(seen.Last) < 24*time.Hour {
+			all = append(all, admin.StoppedNode{Name: name, Zone: seen.Zone, At: seen.Last.UTC()})
+		}
+	}
+	slices.SortFunc(all, func(a, b admin.StoppedNode) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
 // All returns the state of all members.
 func (n *Nodes) All(ctx context.Context) []admin.NodeView {
 	byName := map[string]mesh.Reply[*admin.NodeStatus]{}
@@ -102,15 +116,30 @@ func (n *Nodes) own() *admin.NodeStatus {
 	cfg, origins := n.Current()
 	for _, b := range cfg.Buckets {
 		if o := origins[b.Name]; o != nil {
-			state := admin.S3Bucket{Bucket: b.Name, Healthy: o.Healthy(), Refused: o.Refused()}
-			state.DeniesReads = n.Denials.DeniesReads(b.Name)
-			if all := o.Faults(); len(all) > 0 {
-				state.Fault = all[0].Symptom
-			}
-			v.S3 = append(v.S3, state)
+			v.S3 = append(v.S3, n.stateOfS3(b.Name, o))
 		}
 	}
 	v.Traffic, v.RecentResponses = n.Traffic.status()
 	v.Features = featureFigures(cfg, n.Metrics)
 	return v
+}
+
+func (n *Nodes) stateOfS3(bucket string, o *origin.Origin) admin.S3Bucket {
+	responded, failed := o.LastContact()
+	b := admin.S3Bucket{
+		Bucket: bucket, Healthy: o.Healthy(), Refused: o.Refused(), DeniesReads: n.Denials.DeniesReads(bucket),
+		State: admin.S3Unknown, LastResponse: responded.UTC(),
+	}
+	if all := o.Faults(); len(all) > 0 {
+		b.Fault = all[0].Symptom
+	}
+	hasFault := !b.Healthy || b.Refused != "" || b.Fault != "" || b.DeniesReads
+	hasJustFailed := time.Since(failed) < stateSpan && !failed.Before(responded)
+	switch {
+	case hasFault, hasJustFailed:
+		b.State = admin.S3Failing
+	case time.Since(responded) < stateSpan:
+		b.State = admin.S3Available
+	}
+	return b
 }

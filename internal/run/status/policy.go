@@ -74,25 +74,22 @@ func (p *policy) notStored(info *object.Info) (all []admin.CacheReason) {
 	return all
 }
 
-// confirmed returns all reasons why S3 is asked although the object is cached.
-func (p *policy) confirmed(info *object.Info) (all []admin.CacheReason) {
-	switch life := p.freshness.Lifetime(info); {
+// revalidated returns all reasons why S3 is asked although the object is cached. If the file states no freshness, they
+// include those that would remain with a TTL.
+func (p *policy) revalidated(info *object.Info) (all []admin.CacheReason) {
+	if !p.freshness.IsStated() {
+		all = append(all, p.withoutTTL(admin.EffectConfirmed, "Each read is revalidated"))
+	}
+	switch life := p.freshness.Advised().Lifetime(info); {
 	case life.Fresh <= 0 && life.StaleWhileRevalidate > 0:
-		all = append(all, p.neverFresh(info, "S3 confirms reads in the background"))
+		all = append(all, p.neverFresh(info, "Reads are revalidated in the background"))
 	case life.Fresh <= 0:
-		all = append(all, p.neverFresh(info, "S3 confirms each read"))
+		all = append(all, p.neverFresh(info, "Each read is revalidated"))
 	case p.freshness.OnHead == object.ConfirmAlways && !life.Immutable:
-		all = append(all, p.bySetting(admin.EffectConfirmed, "S3 confirms HEAD requests", "on_head", "is `always`"))
+		all = append(all, p.bySetting(admin.EffectConfirmed, "HEAD requests are revalidated", "on_head", "is `always`"))
 	}
 	if p.fallback != "" && p.freshness.Unfollowed().Lifetime(info).Fresh <= 0 {
 		all = append(all, admin.CacheReason{Effect: admin.EffectConfirmed, Setting: "cache.profile", Text: p.fallback})
-	}
-	if !p.freshness.HasChosenLifetime() && p.freshness.Lifetime(info).Fresh > 0 {
-		all = append(all, admin.CacheReason{
-			Effect: admin.EffectConfirmed, Setting: "default", Rule: p.rule,
-			Text: "S3 confirms each read of an S3 client, because no lifetime is chosen for the object" + p.inRule() +
-				". To save these requests, set the bucket's `cache.freshness.default`, or a `cache.profile`.",
-		})
 	}
 	if p.bucket.Auth.S3.Enabled {
 		all = append(all, admin.CacheReason{
@@ -103,30 +100,43 @@ func (p *policy) confirmed(info *object.Info) (all []admin.CacheReason) {
 	return all
 }
 
-// neverFresh returns the reason why the object's lifetime is zero. result begins its text.
+// neverFresh returns the reason why the object's TTL is zero. result begins its text.
 func (p *policy) neverFresh(info *object.Info, result string) admin.CacheReason {
-	const effect = admin.EffectConfirmed
+	if advised := p.freshness.Advised(); advised.HasTTL() {
+		for _, name := range []string{controlHeader(info), expires, expiration} {
+			if p.lifetimeBy(info, name).Fresh <= 0 {
+				return byHeader(admin.EffectConfirmed, result, info, name)
+			}
+		}
+	}
+	return p.withoutTTL(admin.EffectConfirmed, result)
+}
+
+// withoutTTL returns a reason that names the setting which leaves the name without a TTL. result begins its text.
+func (p *policy) withoutTTL(effect admin.CacheEffect, result string) admin.CacheReason {
 	f := &p.freshness
 	isZero := func(d *time.Duration) bool { return d != nil && *d == 0 }
-	if isZero(f.Override.Fresh) {
+	switch {
+	case isZero(f.Override.Fresh):
 		return p.bySetting(effect, result, "override.fresh", "is 0s")
-	}
-	if p.bucket.Profile != "" && f.IgnoreLifetimes && f.Default == 0 && f.Override.Fresh == nil {
+	case f.Basis == object.UpperBound && f.Default == 0:
+		return p.bySetting(effect, result, "ttl", "is 0s")
+	case p.bucket.Profile != "" && f.IgnoreLifetimes && f.Default == 0 && f.Override.Fresh == nil:
 		return admin.CacheReason{
 			Effect: effect, Setting: "cache.profile", Rule: p.rule,
-			Text: fmt.Sprintf("%s, because the object has no lifetime under the bucket's `cache.profile: %s`%s.",
+			Text: fmt.Sprintf("%s, because the name has no TTL under the bucket's `cache.profile: %s`%s.",
 				result, p.bucket.Profile, p.inRule()),
 		}
-	}
-	if isZero(f.Max.Fresh) {
+	case isZero(f.Max.Fresh):
 		return p.bySetting(effect, result, "max.fresh", "is 0s")
+	case f.Default == 0:
+		return p.bySetting(effect, result, "default", "is 0s")
 	}
-	for _, name := range []string{controlHeader(info), expires, expiration} {
-		if p.lifetimeBy(info, name).Fresh <= 0 {
-			return byHeader(effect, result, info, name)
-		}
+	return admin.CacheReason{
+		Effect: effect, Setting: "ttl", Rule: p.rule,
+		Text: result + ", because the name has no TTL" + p.inRule() +
+			". To save these requests, set the bucket's `cache.ttl`, or a `cache.profile`.",
 	}
-	return p.bySetting(effect, result, "default", "is 0s")
 }
 
 // refusal returns the reason for an error response of S3.
@@ -134,17 +144,7 @@ func (p *policy) refusal(e *object.OriginError) admin.CacheReason {
 	status := strings.TrimSpace(fmt.Sprint(e.Status, " ", e.Code))
 	switch e.Status {
 	case http.StatusNotFound:
-		if p.fallback != "" {
-			text := fmt.Sprintf("S3 has no such object (%s). %s", status, p.fallback)
-			return admin.CacheReason{Effect: admin.EffectMissing, Setting: "cache.profile", Text: text}
-		}
-		text := fmt.Sprintf(
-			"S3 has no such object (%s). The nodes cache that response for %s, as `negative_404` says%s.",
-			status, p.freshness.NotFound, p.inRule())
-		if !p.freshness.HasChosenLifetime() {
-			text += " S3 confirms it for each read of an S3 client, because no lifetime is chosen."
-		}
-		return admin.CacheReason{Effect: admin.EffectMissing, Setting: "negative_404", Rule: p.rule, Text: text}
+		return p.missing(fmt.Sprintf("S3 has no such object (%s). ", status))
 	case http.StatusForbidden:
 		return admin.CacheReason{Effect: admin.EffectForbidden, Text: fmt.Sprintf(
 			"S3 refuses the node's request (%s). The node's credentials may not read the object, "+
@@ -153,6 +153,22 @@ func (p *policy) refusal(e *object.OriginError) admin.CacheReason {
 	return admin.CacheReason{
 		Effect: admin.EffectUnknown, Text: fmt.Sprintf("The request to S3 has failed (%s).", status),
 	}
+}
+
+// missing returns the reason that says for how long a 404 is cached. opening begins its text.
+func (p *policy) missing(opening string) admin.CacheReason {
+	const effect = admin.EffectMissing
+	key, ttl := "negative_404", p.freshness.NegativeTTL(http.StatusNotFound)
+	switch {
+	case p.fallback != "":
+		return admin.CacheReason{Effect: effect, Setting: "cache.profile", Text: opening + p.fallback}
+	case ttl == 0 && !p.freshness.HasTTL():
+		return p.withoutTTL(effect, opening+"That response is not cached")
+	case ttl < p.freshness.NotFound:
+		key = "ttl"
+	}
+	text := fmt.Sprintf("%sThe nodes cache that response for %s, as `%s` says%s.", opening, ttl, key, p.inRule())
+	return admin.CacheReason{Effect: effect, Setting: key, Rule: p.rule, Text: text}
 }
 
 // lifetimeBy returns the lifetime that one header gives the object, if no setting limits it.
@@ -205,8 +221,11 @@ func byHeader(effect admin.CacheEffect, result string, info *object.Info, name s
 // the key.
 func (p *policy) bySetting(effect admin.CacheEffect, result, key, state string) admin.CacheReason {
 	where := "of the bucket's `cache.freshness`"
-	if p.rule != "" {
+	switch {
+	case p.rule != "":
 		where = "of the rule `" + p.rule + "`"
+	case key == "ttl":
+		where = "of the bucket's `cache`"
 	}
 	text := fmt.Sprintf("%s, because `%s` %s %s.", result, key, where, state)
 	return admin.CacheReason{Effect: effect, Setting: key, Rule: p.rule, Text: text}

@@ -12,8 +12,18 @@ import (
 	"rookery/internal/testkit"
 )
 
+// policyWith returns the policy for dir/a.lock with the keys of cache at the top and in the bucket.
+func policyWith(t *testing.T, top, own string) *policy {
+	t.Helper()
+	text := "node: {name: n}\ncache: {" + top + "}\nbuckets: [{name: b, s3: {bucket: o}, cache: {" + own + "}, " +
+		"auth: {enabled: true, sigv4: {keys: [{access_key: KEY, secret_key: the-secret-of-the-client-with-32-bytes}]}}}]"
+	cfg, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
+	testkit.Must(t, err)
+	return newPolicy(cfg, &cfg.Buckets[0], "dir/a.lock", 1000)
+}
+
 func TestPolicyNamesTheHeaderOrSetting(t *testing.T) {
-	const size, memoryBytes = 2000, 1000
+	const size = 2000
 	for _, c := range []struct {
 		cache   string   // the bucket's section
 		headers []string // of S3
@@ -42,23 +52,23 @@ func TestPolicyNamesTheHeaderOrSetting(t *testing.T) {
 		{"freshness: {override: {fresh: 0s}}", nil, []string{"confirmed override.fresh"}},
 		{"freshness: {max: {fresh: 0s}}", nil, []string{"confirmed max.fresh"}},
 		{"freshness: {default: 0s}", nil, []string{"confirmed default"}},
+		{"ttl: 0s", []string{"Cache-Control: no-cache"}, []string{"confirmed ttl"}},
+		{"ttl: 0s, freshness: {override: {fresh: 1m}}", nil, []string{"confirmed ttl"}},
+		{`rules: [{match: "*.lock", ttl: 0s}]`, nil, []string{"confirmed ttl *.lock"}},
+		{"ttl: 1h", []string{"Cache-Control: no-cache"}, []string{"confirmed Cache-Control: no-cache"}},
 		{"freshness: {on_head: always}", nil, []string{"confirmed on_head"}},
 		{"profile: strict", []string{"Cache-Control: max-age=60"}, []string{"confirmed cache.profile"}},
 		{"profile: lakehouse", nil, []string{"confirmed cache.profile *.lock"}},
 		{"profile: immutable", []string{"Cache-Control: no-cache"}, nil},
 	} {
-		text := "node: {name: n}\ncache: {freshness: {default: 1h}}\nbuckets: [{name: b, s3: {bucket: o}, " +
-			"auth: {enabled: false}, cache: {" + c.cache + "}}]"
-		cfg, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-		testkit.Must(t, err)
 		info := &object.Info{Size: size, Validated: time.Now()}
 		for _, h := range c.headers {
 			name, value, _ := strings.Cut(h, ": ")
 			info.Header = append(info.Header, object.Field{Name: name, Value: value})
 		}
-		p := newPolicy(cfg, &cfg.Buckets[0], "dir/a.lock", memoryBytes)
+		p := policyWith(t, "freshness: {default: 1h}", c.cache)
 		var got []string
-		for _, r := range append(p.notStored(info), p.confirmed(info)...) {
+		for _, r := range append(p.notStored(info), p.revalidated(info)...) {
 			got = append(got, strings.TrimSpace(string(r.Effect)+" "+r.Header+r.Setting+" "+r.Rule))
 			if !strings.Contains(r.Text, r.Header+r.Setting) || !strings.Contains(r.Text, r.Rule) {
 				t.Errorf("the text does not name the cause: %+v", r)
@@ -70,17 +80,30 @@ func TestPolicyNamesTheHeaderOrSetting(t *testing.T) {
 	}
 }
 
-func TestPolicySaysWhereS3ConfirmsTheReadsOfS3Clients(t *testing.T) {
-	const text = `node: {name: n}
-buckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}, cache: {rules: [{match: "img/*", freshness: {default: 1h}}]}}]`
-	cfg, _, err := config.Parse("test", []byte(text), func(string) (string, bool) { return "", false })
-	testkit.Must(t, err)
-	saysSo := func(r admin.CacheReason) bool { return strings.Contains(r.Text, "each read of an S3 client") }
-	for name, want := range map[string]bool{"state": true, "img/a": false} {
-		p := newPolicy(cfg, &cfg.Buckets[0], name, 1000)
-		ofObject, of404 := p.confirmed(&object.Info{Validated: time.Now()}), p.refusal(&object.OriginError{Status: 404})
-		if slices.ContainsFunc(ofObject, saysSo) != want || saysSo(of404) != want {
-			t.Errorf("%s: got %+v and %+v, want confirmed reads named: %t", name, ofObject, of404, want)
+func TestPolicyNamesTheMissingTTLAndAHeaderThatWouldEndIt(t *testing.T) {
+	for control, want := range map[string][]string{"max-age=60": {"ttl"}, "no-cache": {"ttl", "Cache-Control: no-cache"}} {
+		var got []string
+		for _, r := range policyWith(t, "", "").revalidated(&object.Info{Header: []object.Field{{Name: cacheControl, Value: control}}}) {
+			got = append(got, r.Setting+r.Header)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", control, got, want)
+		}
+	}
+}
+
+func TestPolicySaysHowLongA404IsCached(t *testing.T) {
+	for _, c := range []struct{ cache, setting, says string }{
+		{"", "ttl", "not cached, because the name has no TTL"},
+		{"ttl: 0s", "ttl", "not cached, because `ttl`"},
+		{"ttl: 2s", "ttl", "for 2s"},
+		{"ttl: 1h", "negative_404", "for 10s"},
+		{"profile: strict", "cache.profile", "not cached"},
+		{"profile: strict, freshness: {negative_404: 1m}", "negative_404", "for 1m"},
+	} {
+		got := policyWith(t, "", c.cache).refusal(&object.OriginError{Status: 404})
+		if got.Effect != admin.EffectMissing || got.Setting != c.setting || !strings.Contains(got.Text, c.says) {
+			t.Errorf("got %+v, want %+v", got, c)
 		}
 	}
 }

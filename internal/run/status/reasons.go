@@ -21,6 +21,7 @@ const (
 	unseenWriter
 	notFollowed
 	reloadRefused
+	restartNeeded
 	secretRefused
 	tokenMissing
 	tokenUnusable
@@ -95,13 +96,17 @@ var reasons = [reasonCount]struct{ state, cure string }{
 			"the log names the object",
 	},
 	notFollowed: {
-		"the store's changes are not followed, S3 confirms each read of bucket %s: %s",
+		"the store's changes are not followed, each read of bucket %s is revalidated: %s",
 		"see the node's log for details, and run `rookery check --connect`; the nodes subscribe again by themselves",
 	},
 	reloadRefused: {
 		"the new configuration is refused, the previous one stays in use: %s",
 		"correct the file until `rookery check` accepts it, and reload; " +
 			"restart the node for keys that a reload cannot change",
+	},
+	restartNeeded: {
+		"the new configuration needs a restart, its other changes are in use: %s",
+		"restart the node, or restore the old values",
 	},
 	secretRefused: {
 		"a changed file with secrets is refused, its former content stays in use: %s",

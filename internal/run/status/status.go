@@ -6,6 +6,9 @@
 // methods are then safe for concurrent use. A view of the whole cluster gathers the other nodes' parts through the
 // mesh, and its Register method serves this node's part to them. Nodes of other releases use the same paths and
 // formats.
+//
+// To explain an object, the node sends a HEAD, and after a refusal a GET of one byte for the error code. Neither
+// changes the cache, and both are skipped for mirrors and for ambiguous keys such as a/../b.
 package status
 
 import (

@@ -81,7 +81,7 @@ func (t *Traffic) status() (admin.Traffic, []admin.BucketResponses) {
 // own returns this node's traffic of the last hour.
 func (t *Traffic) own() history.Series {
 	total := t.total()
-	return history.Series{Bounds: total.bounds, Steps: t.samples.Steps(time.Now(), total.Answers), HasDetails: true}
+	return history.Series{Bounds: total.bounds, Steps: t.samples.Steps(time.Now(), total.Answers)}
 }
 
 // Recent adds up the traffic of all nodes.

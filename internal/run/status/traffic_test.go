@@ -11,7 +11,7 @@ import (
 func TestTrafficOfAllNodesIsAdded(t *testing.T) {
 	other := history.Series{Steps: []history.Step{{Start: 15, Answers: history.Answers{Hot: 7, Other: 2}}}}
 	details := history.Details{Confirmed: history.Hits{Hot: 2}, Lists: 1, Writes: 3, Errors: 5, Unrouted: 4}
-	own := history.Series{HasDetails: true, Steps: []history.Step{{Start: 15, Answers: history.Answers{Hot: 3, Details: details}}}}
+	own := history.Series{Steps: []history.Step{{Start: 15, Answers: history.Answers{Hot: 3, Details: details}}}}
 	sum := sumTraffic([]mesh.Reply[history.Series]{
 		{Node: "own", Value: own}, {Node: "other", Value: other}, {Node: "silent", Err: errors.New("down")},
 	})

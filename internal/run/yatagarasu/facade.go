@@ -2,6 +2,16 @@
 // its metrics. It translates the responses of Rookery's own admin API, and the values of Rookery's metrics.
 //
 // The package checks no tokens: each call of the admin API goes to Rookery's, which does.
+//
+// # Reasons for the differences
+//
+//   - The admin API needs its token in the header, because URLs are written to logs.
+//   - There is no entries_deleted, and no count of items on the disk. A purge counts no objects, and the disk has parts
+//     of objects.
+//   - A prewarming request with limits gets 400, because the task would ignore them, and read more than the caller
+//     wants.
+//   - Some metrics are always 0. Rookery has no SQL filter, and refuses reads with a body. Yatagarasu did not count
+//     s3_retry_success_total either.
 package yatagarasu
 
 import (

@@ -30,4 +30,22 @@
 //     accepted the signature. It then keeps a cached object while S3 still has that version, and purges other objects
 //     and all names of DeleteObjects.
 //   - S3 begins to send a large uncached object twice, because only its response tells the size.
+//
+// # When a 304 is not enough
+//
+// At a trusted origin, the node asks for the first byte instead of a 304 in these cases:
+//
+//   - The node has seen a header of the object that depends on permissions. It remembers 10,000 such objects until a
+//     reload, and 100,000 that were written with tags or a lock until a restart.
+//   - The origin has shown other metadata for the same bytes, or its 304 lacks Last-Modified.
+//   - The object has a KMS key, or came from a replica.
+//   - The client has signed its own condition.
+//
+// # Filling the cache, and probing addresses
+//
+// A forwarded read fills the cache only with complete blocks, and only if it has no response-* parameter, part number
+// or unusual header. After three identical reads that could not fill the cache, the node fetches the bytes itself.
+//
+// Only the first requests at a host name wait for its probe, and an outage of the origin does not undo the result. Path
+// style needs no probe at an IP address, or at the name in s3.endpoint if the node uses path style there itself.
 package delegate

@@ -50,8 +50,8 @@ func (h *handler) permit(ctx context.Context, x *serve.Exchange, own *ownReader)
 	if own.request.write.Signed.IsUncached {
 		return false, own.sendUncached(ctx)
 	}
-	// A remembered permission would save nothing if S3 must confirm the read, because the client's request does both.
-	if !x.Objects().NeedsConfirmation() && own.recall() {
+	// A remembered permission saves nothing if the read must be revalidated, because the client's request does both.
+	if !x.Objects().NeedsRevalidation() && own.recall() {
 		return false, nil
 	}
 	stored, cachedErr := x.Objects().CachedResponse(ctx)

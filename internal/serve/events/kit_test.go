@@ -132,7 +132,7 @@ func (s *site) listen(o setup) {
 func (s *site) policy(bucket string, more []string) serve.Policy {
 	s.t.Helper()
 	text := "buckets: [{name: photos, s3: {bucket: photos, region: us-east-1, endpoint: 'http://127.0.0.1:1'}, " +
-		testkit.Stated(bucket) + "}]\n"
+		testkit.Stated(bucket) + "}]\ncache: {ttl: 1h}\n"
 	if strings.Contains(bucket, "ip_filter") {
 		text += "server: {trusted_proxies: []}\n"
 	}

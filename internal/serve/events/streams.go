@@ -1,6 +1,21 @@
 // Package events sends the events of a bucket to clients that may list it: as Server-Sent Events, over a WebSocket, or
 // in MinIO's form. Other handlers get the same authorised and limited streams from Streams.Open.
-// docs/dev/events.md has the rules.
+//
+// Only net/http sends streams (RespondStream), so the front engine hands over requests with one of
+// Route.StreamParameters. HTTP/1 connections are hijacked, which frees net/http's buffers. Gateway.EndStreams ends all
+// streams, because http.Server.Shutdown ignores hijacked connections and would wait for the others.
+//
+// A running stream does not count as a request under way, and has no time limit. The audit log records its beginning,
+// and the access log its end.
+//
+// serve.ListRight repeats a stream's authorisation after events are read and before they are sent, so that the old
+// rules never authorise an event from after a reload. At most 32 checks run at once, and any failure ends the stream.
+//
+// A stream with a signature in its header lasts until the access key or its permission is removed. Otherwise MinIO's
+// clients, which cannot resume, would lose events every 15 minutes.
+//
+// For streams of the bucket "*", a notification is ambiguous if any configured bucket lies only at other origins,
+// whatever its name. Buckets that share a cache.identity and a prefix count as one origin.
 package events
 
 import (

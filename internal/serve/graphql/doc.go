@@ -26,4 +26,11 @@
 //   - lacks __Schema.description and __Type.isOneOf, and refuses null for includeDeprecated (introspection.go).
 //
 // "make test-graphql" runs the audit suite of graphql-http, and the clients graphql-ws and graphql-sse.
+//
+// # Points and sizes
+//
+// The language follows the specification of October 2021. Points are proportional to S3's prices, and each field is
+// charged before it is resolved. Towards max_answer, each field counts as at least 48 bytes plus its text.
+// Introspection is limited to about 9,000 fields (QueryTooComplex), and responses count against the memory for requests
+// (503).
 package graphql

@@ -1,6 +1,6 @@
 // Package hooks applies an operator's rules to the requests and responses of a bucket. Request hooks change names,
 // redirect or refuse; the bucket's access rules then decide about the final name. Response hooks change header fields.
-// It grants nothing, and never sees a body. docs/dev/hooks.md has the order of the steps.
+// It grants nothing, and never sees a body.
 //
 // # Uploads
 //
@@ -29,4 +29,46 @@
 // A response is personal if it is private, if its request has Authorization, or if the object says private or no-store.
 // A hook's Cache-Control then gets "private", and keeps only the directives for browsers. The hook can neither set nor
 // remove Expires, Surrogate-Control, Edge-Control, X-Accel-Expires and *-Cache-Control.
+//
+// # When hooks are called
+//
+//   - Middleware runs after the website's handler and before authorisation. It sees GET and HEAD.
+//   - CheckRead runs after the guard. It sees a fallback, an index or error document, or the source of a copy.
+//   - CheckWrite runs after the guard, just before S3 gets the write. It sees each name, and the header and length that
+//     S3 gets.
+//   - Respond runs when the status is known, for every response of the bucket.
+//
+// A request that is refused before it has a bucket gets no hooks.
+//
+// # A read
+//
+//  1. The candidates are the hooks whose "match" fits the name as sent, and whose effect is possible for the request.
+//     Without one, steps 2 and 3 are skipped.
+//  2. Identify verifies the credentials, so that no expression sees unverified claims. It refuses only clients that may
+//     read no name at all. An anonymous client therefore gets no redirect from a private bucket.
+//  3. The first candidate whose "when" holds applies.
+//  4. The guard authorises the final name. Watermarks, transforms, the cache key and purges use only that name.
+//
+// The node does not check a rewritten name against a "deny", unless that hook has "hide". An operator can thus deny
+// users/*, and still rewrite me/* to a name below users/.
+//
+// A "transform" with "hide" takes precedence over other transforms, but not over other kinds of hook. It would
+// otherwise bypass an earlier "deny".
+//
+// The node uses a fallback only after S3 has responded with 404 or 403, so the client was already authorised for the
+// missing name. The chain of handlers then runs again for the fallback. On a website, a request for a folder that has
+// an index document gets a redirect instead. The hooks apply to the look-up of that document too, so a redirect reveals
+// no folder outside a rewrite's target.
+//
+// If a hook has chosen the object, If-Modified-Since gives a 304 only for the object's exact date. A later date is not
+// enough, because the client may hold a newer object that the hook chose earlier.
+//
+// # Clients' text and hidden keys
+//
+// A client's text counts as joined if an expression inserts it with +, join, format, substitute, strings.quote or
+// replace. If the operator's text ends with a slash and the client's begins with one, the client's slash is encoded,
+// and so is a slash within a subdomain.
+//
+// With "hide", markers and continuation tokens omit hidden keys too, and every page has the same form. The prefix of a
+// "purged" event is shortened if a hidden key could start with it.
 package hooks

@@ -52,7 +52,10 @@ func (h *Hooks) decideRead(ctx context.Context, x *serve.Exchange) (d decision, 
 	if err := h.checkName(right.Name); err != nil {
 		return d, err
 	}
-	effects := h.effectsOn(x, right.Name)
+	effects, err := h.effectsFor(ctx, x, right.Name)
+	if err != nil {
+		return d, err
+	}
 	mayApply := h.mark(x, right.Name, effects)
 	if mayDenyPage := isOther(page, right.Name) && h.markDeny(x, page); !mayApply && !mayDenyPage {
 		return d, nil
@@ -71,6 +74,9 @@ func (h *Hooks) decideRead(ctx context.Context, x *serve.Exchange) (d decision, 
 	in.Claims = claimsOf(who)
 	if d, err = h.decide(in, effects); err == nil {
 		err = h.checkPage(in, &d, page, who)
+	}
+	if d.is(fallback) && x.IsSignedForAWS() { // an S3 client would take it for the object
+		d = decision{}
 	}
 	return d, refusal(x, err, right)
 }
@@ -112,6 +118,35 @@ func rightOf(op *s3api.Operation) s3api.Right {
 	return op.Right
 }
 
+// effectsFor is effectsOn, less the effects that a verified AWS signature turns off.
+func (h *Hooks) effectsFor(ctx context.Context, x *serve.Exchange, name string) (effect, error) {
+	effects := h.effectsOn(x, name)
+	if !h.hasCandidate(name, effects&(rewrite|redirect|fallback)) {
+		return effects, nil
+	}
+	x.Access().VaryOnKeys()
+	if x.Bucket.S3Access == nil { // otherwise S3 verifies each request
+		if !x.IsSignedForAWS() {
+			return effects, nil
+		}
+		if who, err := x.Access().Identify(ctx); err != nil || !who.SignsQuery() {
+			return effects, err
+		}
+	}
+	// S3 clients expect exactly the object that they name. A shared cache must not give it to the others.
+	if h.mark(x, name, effects&(rewrite|redirect)) {
+		x.ForcePrivate()
+	}
+	return effects & (deny | transform), nil
+}
+
+func (h *Hooks) hasCandidate(name string, effects effect) bool {
+	for range h.candidates(name, effects, false) {
+		return true
+	}
+	return false
+}
+
 // effectsOn returns the effects that hooks can have on a request that changes nothing.
 func (h *Hooks) effectsOn(x *serve.Exchange, name string) effect {
 	if h.hidden.Has(name) { // no hook leads away from the one that hides it
@@ -129,18 +164,7 @@ func (h *Hooks) effectsOn(x *serve.Exchange, name string) effect {
 			effects |= redirect
 		}
 	}
-	for range h.candidates(name, effects&(rewrite|redirect|fallback), false) { // a key turns these off
-		x.Access().VaryOnKeys()
-		break
-	}
-	if x.Bucket.S3Access == nil && !x.IsSignedForAWS() {
-		return effects
-	}
-	// S3 clients expect exactly the object that they name. A shared cache must not give it to the others.
-	if h.mark(x, name, effects&(rewrite|redirect)) {
-		x.ForcePrivate()
-	}
-	return effects & (deny | transform)
+	return effects
 }
 
 // rename makes the request a read of another object, which the guard then decides about.

@@ -20,7 +20,7 @@ import (
 
 // Add makes a route that of a mirror of some repositories, as for hubname.Repo.IsIn.
 func Add(r *serve.Route, repos []string) {
-	r.ReadsByPost, r.Unbilled = true, true
+	r.ReadsByPost, r.Unbilled, r.ReaderKeepsContext = true, true, true
 	r.Middleware = append(r.Middleware, func(next serve.Handler) serve.Handler {
 		return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
 			q := request{x: x, next: next}

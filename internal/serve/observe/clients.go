@@ -1,6 +1,8 @@
 package observe
 
 import (
+	"net/http"
+
 	"rookery/internal/object"
 	"rookery/internal/serve"
 )
@@ -19,7 +21,7 @@ func Clients(ledger ClientLedger, r *serve.Route) serve.Observer {
 		client := e.ClientName()
 		counter.count(e, client, client)
 		bucketExists := e.Cached || !counter.isEvery || (isNotFound(e) && !e.Answered.IsZero())
-		if !neededS3(e) || !bucketExists || e.Denied != "" {
+		if !neededS3(e) || isFree(e) || !bucketExists || e.Denied != "" {
 			return
 		}
 		bucket, fetched := e.Bucket, int64(0)
@@ -31,4 +33,11 @@ func Clients(ledger ClientLedger, r *serve.Route) serve.Observer {
 		}
 		ledger.CountMiss(bucket, client, e.IsDocument, fetched)
 	})
+}
+
+// isFree reports whether a read that needed S3 gets no share of the requests that are apportioned. S3 does not bill a
+// failure, and the revalidation behind a stale response is charged to the client that has started it.
+func isFree(e *serve.Event) bool {
+	isStale := e.Cached && e.Outcome == object.Stale && !e.AskedPermission
+	return isStale || e.Status >= http.StatusInternalServerError
 }

@@ -77,7 +77,8 @@ func TestRefusedRequestsAreNotInTheLedger(t *testing.T) {
 				serve.Route{Bucket: "asks", Guard: nobody, BearerChallenge: true},
 				serve.Route{
 					Bucket: object.Every, CORS: []serve.CORSRule{{AllowedOrigins: []string{"*"}, AllowedMethods: []string{"GET"}}},
-					Buckets: func(context.Context) ([]string, error) { return []string{"news"}, nil },
+					Buckets:   func(context.Context) ([]string, error) { return []string{"news"}, nil },
+					HasBucket: func(_ context.Context, name string) (bool, error) { return name == "news", nil },
 				})
 		})
 		f.Node.Hold(gatewaytest.Key("dir/o"), "v", 7)

@@ -22,7 +22,7 @@ func lineOf(e *serve.Event) *tail.Line {
 		Time: e.Started.Add(e.Took + e.Streamed).UTC(), RequestID: e.RequestID, Method: e.Method, Bucket: e.Bucket,
 		Key: cmp.Or(e.Key.Name, e.Name), Range: e.Range, Remote: e.Remote, Status: e.Status, Bytes: e.Sent,
 		NeededS3: neededS3(e), Reason: reasonOf(e), Error: e.Failure, S3Error: errorOfS3(e),
-		Duration: milliseconds(e.Took),
+		Duration: milliseconds(e.Took), IsList: isList(e.Kind),
 	}
 	l.Client, l.Issuer = e.Client()
 	l.Session = e.Who.SessionName()

@@ -14,6 +14,9 @@ import (
 	"rookery/internal/testkit/gatewaytest"
 )
 
+// littleMemory is a budget for requests in which a body of 100,000 bytes fits, but only if it has no other way.
+const littleMemory = 240_000
+
 func TestBodiesHaveOneLength(t *testing.T) {
 	for _, c := range gatewaytest.BodyLengths {
 		f, w := newForRoles(t, nil)
@@ -92,15 +95,20 @@ func TestHeldBodiesAreInTheBudget(t *testing.T) {
 		send     func(*gatewaytest.Gateway) gatewaytest.Response
 		budget   int64
 		inMemory bool
+		noRoom   bool // on the disk
 	}{
-		{"DeleteObjects", deletes, 10 << 20, true},
-		{"a form", post, 10 << 20, true},
-		{"a form with little memory", post, littleMemory, false},
+		{name: "DeleteObjects", send: deletes, budget: 10 << 20, inMemory: true},
+		{name: "a form", send: post, budget: 10 << 20, inMemory: true},
+		{name: "a form with little memory", send: post, budget: littleMemory},
+		{name: "a form with little memory and no disk", send: post, budget: littleMemory, noRoom: true, inMemory: true},
 	} {
 		var held atomic.Int64
 		spool := t.TempDir()
 		f, _ := gatewaytest.StartWritableWith(t, func(o *gatewaytest.Options) {
 			o.SpoolDir, o.MemoryBytes = spool, c.budget
+			if c.noRoom {
+				o.SpoolDir += "/missing"
+			}
 			o.Writer = gatewaytest.WriteFunc(func(w *object.Write) error {
 				held.Store(int64(o.Metrics.GetOrCreateGauge("rookery_request_memory_bytes", nil).Get()))
 				if w.Deletes != nil {

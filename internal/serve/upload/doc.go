@@ -28,4 +28,27 @@
 // The package rewrites Bucket, Name and Location directly below the root of the responses to multipart calls,
 // ListObjectVersions and ListObjectAnnotations. With s3.prefix it also rewrites keys, prefixes and markers, those of
 // DeleteObjects included. All other bodies stay as they are.
+//
+// # When a write is repeated
+//
+// A write is repeated only if S3 cannot have done it:
+//
+//   - A redirect is a 301, 307 or 308, or names another region of AWS. With auth.s3, the node follows only a change of
+//     region.
+//   - After a 417, all later uploads to the bucket omit Expect.
+//   - After a closed connection, the node repeats no request that S3 can carry out without a body, such as a deletion
+//     or copy.
+//
+// A body of 1 MiB or more waits up to 1 s for S3's 100 Continue, and can be sent again until its first byte is read. A
+// smaller body stays in memory until S3 has responded, unless reads need more than half of the memory for fetches. If a
+// redirect or a 417 comes for a body that cannot be sent again, the client gets 503, which SDKs retry.
+//
+// # Responses that stream
+//
+// mayStream selects the responses that pass through as they arrive. Such a request changes no object, so it ends when
+// its client leaves. Its body keeps the slot of its connection until it is closed. A body without a length is sent in
+// chunks, and counts against byte rates when it has ended. A handler that must check the body calls TakeBody, which
+// reads up to 4 MiB into memory.
+//
+// If the origin sends whitespace during a long operation, the client gets an early 200 after 5 s.
 package upload

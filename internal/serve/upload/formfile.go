@@ -3,7 +3,6 @@ package upload
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 
 	"rookery/internal/auth/sigv4"
@@ -16,19 +15,15 @@ import (
 func (s *Sender) readFile(ctx context.Context, x *serve.Exchange, f *form) (
 	file io.Reader, size int64, release func(), err error,
 ) {
-	if f.rest <= maxHeldForm {
-		r, err := s.roomFor(ctx, x, f.rest)
-		if err == nil {
-			file, size, err = r.fill(f.file, formError)
-			return file, size, r.release, err
-		}
-		if !errors.Is(err, errNoSpool) {
-			return nil, 0, func() {}, err
-		}
-		s.Log.Warn("creating a file for a form failed", "err", err)
+	if f.rest > maxHeldForm {
+		file, size, err = f.stream()
+		return file, size, func() {}, err
 	}
-	file, size, err = f.stream()
-	return file, size, func() {}, err
+	r, err := s.roomFor(ctx, x, f.rest)
+	if err == nil {
+		file, size, err = r.fill(f.file)
+	}
+	return file, size, r.release, err
 }
 
 // openFile sets the body of a write to the form's file. The caller calls release when S3 has answered.

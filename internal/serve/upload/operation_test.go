@@ -179,7 +179,8 @@ func TestTokensDoNotReachS3(t *testing.T) {
 
 func TestCreateBucketTellsWhetherItExists(t *testing.T) {
 	f, w := gatewaytest.StartWritable(t, func(every serve.Route) serve.Route {
-		every.Bucket, every.Buckets = object.Every, func(context.Context) ([]string, error) { return []string{"there"}, nil }
+		every.Bucket = object.Every
+		every.HasBucket = func(_ context.Context, name string) (bool, error) { return name == "there", nil }
 		return every
 	})
 	for bucket, want := range map[string]string{"there": "BucketAlreadyOwnedByYou", "missing": "MethodNotAllowed"} {

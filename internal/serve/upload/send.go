@@ -140,6 +140,7 @@ func mayTakeMinutes(r *serve.Request, w *object.Write) bool {
 // inside a 200 too.
 func writeFailed(x *serve.Exchange, w *object.Write, err error) error {
 	refused, ok := errors.AsType[*object.OriginError](err)
+	_, hasOwnResponse := errors.AsType[*s3api.Error](err)
 	switch {
 	case errors.Is(err, object.ErrPurgePending):
 		return purgePending
@@ -148,6 +149,8 @@ func writeFailed(x *serve.Exchange, w *object.Write, err error) error {
 	case ok && w.Working != nil && errors.Is(err, object.ErrAfter200):
 		beginEarly(x, nil)
 		return fmt.Errorf("%w (%w)", errorAfter200(refused, w.Signed != nil), err)
+	case ok && refused.Unsent && hasOwnResponse:
+		return err
 	case ok && w.Signed == nil:
 		return fmt.Errorf("%w (%w)", s3api.RefusedByS3(refused), err)
 	}

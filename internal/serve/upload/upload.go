@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
+	"sync/atomic"
 
 	"rookery/internal/auth"
 	"rookery/internal/auth/sigv4"
@@ -25,9 +26,11 @@ type Writer interface {
 // Sender sends the requests of all buckets to S3. It is safe for concurrent use.
 type Sender struct {
 	Writer Writer
-	// SpoolDir is the folder for the forms and parts that find no memory; "" is the system's temporary folder.
+	// SpoolDir is the folder for the forms that find no memory; "" is the system's temporary folder.
 	SpoolDir string
 	Log      *slog.Logger
+
+	spooled atomic.Int64 // the bytes that are reserved in SpoolDir
 }
 
 // Middleware returns the middleware of a route; nil if it passes nothing on.
@@ -35,17 +38,23 @@ func (s *Sender) Middleware(r *serve.Route) serve.Middleware {
 	if !r.Writes && r.Passthrough == serve.NoPassthrough {
 		return nil
 	}
-	return func(next serve.Handler) serve.Handler {
-		return serve.HandlerFunc(func(ctx context.Context, x *serve.Exchange) error {
-			if isSettingOfWriter(ctx, x) {
-				return s.serveSetting(ctx, x)
-			}
-			if method := x.Request.Method; !serve.IsWrite(method) && !x.Bucket.Forwards(method, x.Op.Kind) {
-				return next.Serve(ctx, x)
-			}
-			return s.serve(ctx, x)
-		})
+	return func(next serve.Handler) serve.Handler { return &handler{s, next} }
+}
+
+// handler gives the requests that S3 must get to the sender, and all others to next.
+type handler struct {
+	sender *Sender
+	next   serve.Handler
+}
+
+func (h *handler) Serve(ctx context.Context, x *serve.Exchange) error {
+	if isSettingOfWriter(ctx, x) {
+		return h.sender.serveSetting(ctx, x)
 	}
+	if method := x.Request.Method; !serve.IsWrite(method) && !x.Bucket.Forwards(method, x.Op.Kind) {
+		return h.next.Serve(ctx, x)
+	}
+	return h.sender.serve(ctx, x)
 }
 
 // serve answers a write, or a read that the bucket passes on.
@@ -129,10 +138,6 @@ func (s *Sender) passOn(ctx context.Context, x *serve.Exchange) error {
 	}
 	if err := x.CheckWrite(ctx, write, write.Length); err != nil {
 		return err
-	}
-	if write.Trailer != "" {
-		release := s.offerHold(ctx, x, write)
-		defer release()
 	}
 	return s.Send(ctx, x, write)
 }

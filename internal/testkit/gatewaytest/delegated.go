@@ -61,6 +61,9 @@ func StartDelegated(
 		every := b
 		every.Bucket = object.Every
 		every.Buckets = func(context.Context) ([]string, error) { return []string{"acme", "other"}, nil }
+		every.HasBucket = func(_ context.Context, name string) (bool, error) {
+			return name == "acme" || name == "other", nil
+		}
 		o.Policy.Routes = append(o.Policy.Routes, b, every)
 	})
 	return f, j

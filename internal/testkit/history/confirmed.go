@@ -8,7 +8,7 @@ import (
 	"rookery/internal/object"
 )
 
-// Confirmed counts the reads that S3 must have confirmed.
+// Confirmed counts the reads that must be strongly consistent.
 type Confirmed struct {
 	// Checked counts all of them. Changed counts those that began after a change which no earlier one had returned, so
 	// that a cache could have had an older version. Absent counts those that found no object.

@@ -13,8 +13,8 @@
 // Two more rules bind reads after writes that went straight to the origin: one for a change that a node has found
 // (changes.go), and one for lists (lists.go).
 //
-// A read that S3 must confirm needs no purge to bind it. The confirmed reads of an object must be linearisable with all
-// its changes (confirmed.go).
+// A read of a name without a TTL needs no purge to bind it. All such reads of an object, by any client, must be
+// linearisable with all its changes (confirmed.go).
 //
 // The package reads no clock. A Recorder uses a counter as a logical clock: if a goroutine saw one event end
 // before another began, the first has the lower number. The check therefore also works while a fake clock stands
@@ -95,7 +95,7 @@ type Get struct {
 	Wrong string
 	// Via describes how the answer was produced, for reports.
 	Via string
-	// IsConfirmed says that an S3 client sent the read, for a name without a chosen lifetime.
+	// IsConfirmed says that the name has no TTL, so that the read must be strongly consistent, whoever sent it.
 	IsConfirmed bool
 
 	// The other fields are optional. The checks of changes and lists use them.

@@ -15,6 +15,7 @@ import (
 
 	"rookery/internal/testkit"
 	"rookery/internal/testkit/nodes"
+	"rookery/internal/testkit/ports"
 )
 
 // Token is the only token that the Hub accepts.
@@ -66,7 +67,11 @@ func newHub() *Hub {
 // Serve starts a Hub without repositories. The caller closes it.
 func Serve() (*Hub, error) {
 	h := newHub()
-	hub, err := nodes.Serve(nodes.FreePort, h.recording(false, h.serveHub))
+	address, err := ports.TakeAddress() // no other server may get the port after a test has closed the Hub
+	if err != nil {
+		return nil, err
+	}
+	hub, err := nodes.Serve(address, h.recording(false, h.serveHub))
 	if err != nil {
 		return nil, err
 	}

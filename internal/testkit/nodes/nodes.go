@@ -49,9 +49,9 @@ type Options struct {
 	Cluster string
 	// Cache, if not "", has more keys for the cache section, as YAML.
 	Cache string
-	// NoLifetime leaves out cache.freshness.default, so that S3 confirms the reads of S3 clients. Otherwise the nodes
-	// choose an hour, because most tests and benchmarks are about hits.
-	NoLifetime bool
+	// NoTTL leaves out cache.freshness.default, so that each read is revalidated. A bucket that browsers may read
+	// must then state its own freshness. By default the TTL is an hour, because most tests are about hits.
+	NoTTL bool
 	// Weightless is the number of nodes, counted from the last one, with `weight: 0` and `voter: false`.
 	Weightless int
 	// Hosts, if not nil, has a host for each node. By default all nodes use this program's loopback.
@@ -198,9 +198,10 @@ func (n *Process) config(o Options) string {
   - name: %[1]s
     path_prefix: /%[1]s
     s3: {bucket: %[1]s, region: us-east-1, endpoint: %[2]q, anonymous: true, path_style: true}
+    auth: {enabled: false}
 `, o.Bucket, o.OriginURL)
 	}
-	if !o.NoLifetime {
+	if !o.NoTTL {
 		o.Cache = "freshness: {default: 1h}, " + o.Cache
 	}
 	log := "access: false, level: warn"

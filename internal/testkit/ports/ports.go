@@ -94,6 +94,15 @@ func Address(t testing.TB) string {
 	return address
 }
 
+// Listen returns a listener for a server that the test closes early. No other server gets its port afterwards, so
+// connections to its address are refused. The caller closes the listener.
+func Listen(t testing.TB) net.Listener {
+	t.Helper()
+	l, err := net.Listen("tcp", Address(t))
+	testkit.Must(t, err)
+	return l
+}
+
 // Accepts reports whether a server accepts TCP connections at an address.
 func Accepts(address string) bool {
 	conn, err := net.Dial("tcp", address)

@@ -18,19 +18,20 @@ type Release struct{ Number, Commit string }
 
 // The releases, oldest first.
 var (
-	V010 = Release{"0.1.0", "c6ee4254911011c7ed13779cfbf16ab177232583"}
-	V020 = Release{"0.2.0", "9d94ec295a2be23260efd1fd5aa91d44e9211951"}
-	V030 = Release{"0.3.0", "2cb5d2a7bae1224528821ab18ae0201a1131f113"}
-	V040 = Release{"0.4.0", "b729ab997661725827c1899ad6cbdcf15020bf9c"}
-	V050 = Release{"0.5.0", "32c2945761f042b00e57e04efc3bd56c878a8bc2"}
-	V060 = Release{"0.6.0", "8a3c7bb1b8c8333f7e432888a4e72ac6ac71665c"}
-	V070 = Release{"0.7.0", "ffb36a4da7f9b405fbb72357af1097612337b49c"}
-	V080 = Release{"0.8.0", "8f72ee4cc9746b415265e08ad3799aaf6be99d24"}
-	V090 = Release{"0.9.0", "b65b425e3c742958f8308e6fe28d93173527f4a6"}
+	V010  = Release{"0.1.0", "c6ee4254911011c7ed13779cfbf16ab177232583"}
+	V020  = Release{"0.2.0", "9d94ec295a2be23260efd1fd5aa91d44e9211951"}
+	V030  = Release{"0.3.0", "2cb5d2a7bae1224528821ab18ae0201a1131f113"}
+	V040  = Release{"0.4.0", "b729ab997661725827c1899ad6cbdcf15020bf9c"}
+	V050  = Release{"0.5.0", "32c2945761f042b00e57e04efc3bd56c878a8bc2"}
+	V060  = Release{"0.6.0", "8a3c7bb1b8c8333f7e432888a4e72ac6ac71665c"}
+	V070  = Release{"0.7.0", "ffb36a4da7f9b405fbb72357af1097612337b49c"}
+	V080  = Release{"0.8.0", "8f72ee4cc9746b415265e08ad3799aaf6be99d24"}
+	V090  = Release{"0.9.0", "b65b425e3c742958f8308e6fe28d93173527f4a6"}
+	V0100 = Release{"0.10.0", "d45e3c39cd3b3ac8302d6851f37c3033c25b493d"}
 )
 
 // Previous is the release from which a cluster is upgraded to this build, and with which benchmarks compare.
-var Previous = V090
+var Previous = V0100
 
 // ErrNoHistory means that the repository lacks a release's commit.
 var ErrNoHistory = errors.New("in a shallow clone, run git fetch --unshallow")

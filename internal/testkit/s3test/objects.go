@@ -1,6 +1,7 @@
 package s3test
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"hash/crc32"
@@ -100,7 +101,7 @@ func (s *Server) find(n name, versionID string) *version {
 		return versions[len(versions)-1]
 	}
 	for _, v := range slices.Backward(versions) { // each write without versioning replaces the version "null"
-		if versionID != "" && v.meta.VersionID == versionID {
+		if cmp.Or(v.meta.VersionID, "null") == versionID {
 			return v
 		}
 	}

@@ -66,7 +66,7 @@ func Cure(err error) string {
 	case hasCode(err, "WRONGPASS") || hasCode(err, "NOAUTH"):
 		return "check username and password_file"
 	case hasCode(err, "NOPERM"):
-		return "allow the user the commands in docs/features/tiers.md, for the names that begin with prefix"
+		return "allow the user the commands in docs/features/redis.md, for the names that begin with prefix"
 	case hasCode(err, "MOVED"):
 		return "this is a Redis Cluster: say cluster: true"
 	case hasCode(err, "READONLY"):

@@ -1,6 +1,9 @@
 // Package redis keeps a node's records in Redis or Valkey: one server, a Redis Cluster, or the master that Sentinel
 // names. It owns the connections, the names and the seals. It never looks into a record and never deletes one: the node
 // checks each against its purges.
+//
+// Its libraries, redigo and redisc, add about 0.1 MB to the binary, whereas go-redis would add 10 MB. Neither has
+// Sentinel or a deadline for a whole request.
 package redis
 
 import (

@@ -10,6 +10,7 @@ import (
 
 	"rookery/internal/object"
 	"rookery/node/flight"
+	"rookery/node/internal/timing"
 )
 
 // Origin is a bucket's S3. Errors are *object.OriginError, object.ErrGone (S3 no longer has the requested version),
@@ -39,7 +40,7 @@ type Tier interface {
 }
 
 // Bucket is one bucket in one configuration of a node. Once node.Node.Prepare has returned it, only its counters and
-// HasDateless304s change.
+// Heads change.
 type Bucket struct {
 	Origin Origin
 	// OriginID identifies the bucket at S3; see object.Key. Keys with different origin IDs
@@ -58,6 +59,11 @@ type Bucket struct {
 	Parallel int
 	// IsSparse makes the node fetch only the blocks that readers need, even from a chunk that has had several misses.
 	IsSparse bool
+	// RevalidatesByGet says that a whole object is revalidated with a conditional GET instead of a HEAD. It is for
+	// origins that are not S3, and whose HEADs may be dear or unreliable.
+	RevalidatesByGet bool
+	// IsPlainHTTP says that the bytes may come from S3 without TLS, so that they can be damaged on the way.
+	IsPlainHTTP bool
 	// HasVariants says that the nodes may derive variants from the bucket's objects.
 	HasVariants bool
 	// TagHeaders are the response headers that contain an object's cache tags, in canonical form.
@@ -67,6 +73,8 @@ type Bucket struct {
 	StaleWithoutLease bool
 	// Lists is how long the node caches a listing of object names. 0 means that listings are not cached.
 	Lists time.Duration
+	// PassesLists reports whether no node needs the entries of a list that S3 has just sent. It may be nil.
+	PassesLists func() bool
 	// Tier is an external cache, or nil. The node looks there before it asks S3, and stores there the objects that S3
 	// sends.
 	Tier Tier
@@ -86,8 +94,7 @@ type Bucket struct {
 	S3        *flight.S3
 	Count     *Counters
 	TierCount *TierCounters // nil without a Tier
-	// HasDateless304s is set once the store has sent a 304 without Last-Modified, which cannot show new headers.
-	HasDateless304s *atomic.Bool
+	Heads     *Heads
 	// IsRemoved is true if the bucket is no longer configured. Reads that began before the removal may continue.
 	IsRemoved bool
 	// IsUpload is true if Origin is a wrapper that serves an object from the bytes that a client has just uploaded.
@@ -95,6 +102,39 @@ type Bucket struct {
 	// WarnOriginID ensures that the node warns only once about a peer that maps this bucket's name to another S3
 	// bucket.
 	WarnOriginID *sync.Once
+}
+
+// distrustAfter is how many GETs in a row must contradict a HEAD before HEADs are avoided. Fewer can happen by chance.
+const distrustAfter = 3
+
+// Heads records whether a bucket's origin responds to HEADs as it does to GETs. Safe for concurrent use.
+type Heads struct {
+	failures  atomic.Int32
+	failedAt  atomic.Pointer[time.Time]
+	areProven atomic.Bool
+}
+
+// Fail records that a GET has shown the cached version, although the HEAD before it had not.
+func (h *Heads) Fail(now time.Time) {
+	h.failedAt.Store(&now)
+	h.failures.Add(1)
+	h.areProven.Store(false)
+}
+
+// Succeed records that a HEAD has shown the cached version.
+func (h *Heads) Succeed() {
+	if !h.areProven.Load() { // spare the cores a write to the same memory for each revalidation
+		h.failures.Store(0)
+		h.areProven.Store(true)
+	}
+}
+
+// AreProven reports whether a HEAD has succeeded, and none has failed since.
+func (h *Heads) AreProven() bool { return h.areProven.Load() }
+
+// AreTrusted reports whether a HEAD should be tried. That is false for a while after several have failed in a row.
+func (h *Heads) AreTrusted(now time.Time) bool {
+	return h.failures.Load() < distrustAfter || now.Sub(*h.failedAt.Load()) >= timing.DistrustHeadsFor
 }
 
 // HasFallenBack reports whether the bucket's lifetimes are suspended, because the store's events do not arrive. Call it

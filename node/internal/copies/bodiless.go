@@ -74,7 +74,7 @@ func (c *Set) KeepAbsence(req *object.ReadRequest, err error, before object.Purg
 		return
 	}
 	c.hasAbsences.Store(true)
-	left := min(absent.Remembered, c.validity.Freshness(key).NotFound) - c.Now().Sub(asked)
+	left := min(absent.Remembered, c.validity.Freshness(key).NegativeTTL(absent.Status)) - c.Now().Sub(asked)
 	c.entries.Negative.Put(key, absent, purge.Lower(*absent.PurgeIndex, before), left)
 	// Remove the 404 again if a recent listing may have shown that the key exists. This check must follow Put. A
 	// listing is first recorded in Listed and then compared with the cache, so either this check finds a concurrent

@@ -5,6 +5,9 @@
 //
 // A node that owns nothing (weight 0) copies every object at the first read. It also keeps the objects' infos (sizes
 // and headers) in its store instead of only in memory (keep.go).
+//
+// A node with a lease caches another owner's 404, or its response to a HEAD or to a GET of an empty object, from the
+// third request on. Unless on_head is "never", it still forwards about one HEAD a second to the owner.
 package copies
 
 import (
@@ -182,11 +185,11 @@ func (c *Set) Drop(key object.Key) {
 }
 
 // isReusable reports whether later readers may use the info in a result from the key's owner. A stale result is not
-// reusable, because its age is unknown. A result without a TTL is reusable only on a node that keeps all objects (see
-// Rings.KeepsAll). Such a node asks the owner for the info on each read, and serves the bytes from its own copy.
+// reusable, because its age is unknown. A result without a TTL is reusable only if the bytes go to this node's disk.
+// The node then asks the owner for the info on each read, and serves the bytes from its own copy.
 func (c *Set) isReusable(key object.Key, res *object.Result) bool {
 	return res.Outcome != object.Stale && res.Outcome != object.Bypass && res.Info.Strong() &&
-		(res.TTL > 0 || c.Rings.KeepsAll(key))
+		(res.TTL > 0 || res.Info.Size > store.HotMax || c.Rings.KeepsAll(key))
 }
 
 // IsCopyable reports whether the bytes of an owner's result may be copied to the disk.

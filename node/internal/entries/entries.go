@@ -4,8 +4,8 @@
 package entries
 
 import (
+	"errors"
 	"hash/maphash"
-	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,15 +13,14 @@ import (
 
 	"rookery/internal/lib/cache"
 	"rookery/internal/object"
-	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/node/internal/host"
-	"rookery/node/internal/timing"
 	"rookery/node/internal/validity"
+	"rookery/store"
 )
 
-// maxNewer limits the number of keys in Cache.newer and Cache.unconfirmed. Each key needs about 100 bytes.
-const maxNewer = 10_000
+// maxRecent limits the number of keys in Cache.responses and Cache.unconfirmed. Each key needs about 200 bytes.
+const maxRecent = 10_000
 
 // Cache is a node's local cache. It keeps the hot set (the objects in memory) consistent with the infos in the store.
 // It is safe for concurrent use.
@@ -40,10 +39,8 @@ type Cache struct {
 	wholes        [4096]atomic.Pointer[whole] // many keys share an element (see WasWhollyStored)
 	readingForHot sync.Map                    // the hashes of the large objects that are being read into the hot set
 
-	mu sync.Mutex
-	// newer records when S3 last responded about each key. The time is used to detect an outdated info from a node that
-	// owned the key before: the info is outdated if it was validated before the recorded time.
-	newer cache.LRU[object.Hash, time.Time]
+	mu        sync.Mutex
+	responses cache.LRU[object.Hash, response]
 	// unconfirmed records when a precaution for each key last failed.
 	unconfirmed cache.LRU[object.Hash, time.Time]
 }
@@ -52,29 +49,20 @@ type Cache struct {
 func New(h host.Host, v *validity.Rules, flights *flight.Table) *Cache {
 	return &Cache{
 		Host: h, validity: v, flights: flights, Unstorable: make(host.KeySet, 1024),
-		Negative: &Negative{now: h.Now, validity: v, byKey: cache.LRU[object.Hash, cachedError]{Max: maxNegative}},
-		Listed:   &Listed{now: h.Now, Began: h.Now(), seed: maphash.MakeSeed()},
-		newer:    cache.LRU[object.Hash, time.Time]{Max: maxNewer},
+		Negative:  &Negative{now: h.Now, validity: v, byKey: cache.LRU[object.Hash, cachedError]{Max: maxNegative}},
+		Listed:    &Listed{now: h.Now, Began: h.Now(), seed: maphash.MakeSeed()},
+		responses: cache.LRU[object.Hash, response]{Max: maxRecent},
 
-		unconfirmed: cache.LRU[object.Hash, time.Time]{Max: maxNewer},
+		unconfirmed: cache.LRU[object.Hash, time.Time]{Max: maxRecent},
 	}
-}
-
-// CurrentInfo returns the key's stored info. absentAt lets it skip a repeated lookup. A caller that has already looked
-// and found no info passes the value that Changes returned just before that lookup. If Changes still returns the same
-// value, CurrentInfo reports no info without reading the store. Other callers pass 0.
-func (e *Cache) CurrentInfo(key object.Key, absentAt uint64) (object.Info, bool) {
-	if absentAt != 0 && absentAt == e.Changes(key) {
-		return object.Info{}, false
-	}
-	return e.Store.Info(key)
 }
 
 // PutInfo replaces the key's stored info, and reports whether it stored the new info. If the new info describes another
 // version, the old version's info is dropped even if storing the new info is forbidden or fails.
 func (e *Cache) PutInfo(key object.Key, info *object.Info) (isStored bool) {
 	if e.AdmitInfo(key, info) {
-		_, isStored = e.ReplaceInfo(key, info, 0)
+		old := e.LookUp(key, false)
+		_, isStored = e.ReplaceInfo(key, info, &old)
 	}
 	return isStored
 }
@@ -93,18 +81,17 @@ func (e *Cache) AdmitInfo(key object.Key, info *object.Info) bool {
 // ReplaceInfo is the second step of PutInfo, and writes the info to the store. If the object is unchanged, it updates
 // only the time of validation and the purge index.
 //
-// absentAt is the key's change count (see Changes) at which the caller found no stored info, or 0. The result known is
-// the key's change count after this write. Pass it to PutHot, which can then skip reading the stored info. known is 0
-// if PutHot must read the stored info.
-func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) (known uint64, isStored bool) {
-	old, ok := e.CurrentInfo(key, absentAt)
-	changes := e.Changes(key)
-	var err error
+// current is the key's entry, which the caller has just looked up. The result known is the key's change count after
+// this write. Pass it to PutHot, which can then skip reading the stored info. known is 0 if PutHot must read the stored
+// info.
+func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, current *Entry) (known uint64, isStored bool) {
+	old, changes, err := current.Info, e.Changes(key), store.ErrMiss
 	// Treat the object as unchanged only if its ETag is strong. Two weak ETags may be equal for different bytes (RFC
 	// 9110 §8.8.1).
-	if ok && old.Strong() && IsSameObject(&old, info) {
+	if old != nil && old.Strong() && IsSameObject(old, info) {
 		err = e.Store.Renew(key, info.Version, info.Validated, info.PurgeIndex)
-	} else {
+	}
+	if errors.Is(err, store.ErrMiss) {
 		err = e.Store.PutInfo(key, info)
 	}
 	// Set known only if the change count rose by exactly 1. If it rose by more, another goroutine may have overwritten
@@ -114,7 +101,7 @@ func (e *Cache) ReplaceInfo(key object.Key, info *object.Info, absentAt uint64) 
 	}
 	if err != nil {
 		e.Log.Debug("cannot store an object's info", "key", key.String(), "err", err)
-		if ok && old.Version != info.Version {
+		if old != nil && old.Version != info.Version {
 			e.DropInfo(key, old.Version)
 		}
 	}
@@ -133,7 +120,7 @@ func IsSameObject(a, b *object.Info) bool {
 // DropInfo drops the stored info of version v, which S3 has replaced or deleted. If v is the zero Version, it drops the
 // info of whichever version is stored.
 func (e *Cache) DropInfo(key object.Key, v object.Version) {
-	e.SetNewer(key)
+	e.noteResponse(key)
 	isAny := v == object.Version{}
 	if err := e.Store.DropInfo(key, v); err != nil {
 		e.Log.Warn("cannot drop an object's info", "key", key.String(), "err", err)
@@ -156,22 +143,6 @@ func (e *Cache) MarkSuspect(key object.Key, v object.Version) {
 	}
 }
 
-// SetNewer records that S3 has just responded about a key.
-func (e *Cache) SetNewer(key object.Key) {
-	now := e.Now()
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.newer.Add(key.Hash(), now)
-}
-
-// NewerSince returns when S3 last responded about a key, or the zero time if no response is recorded.
-func (e *Cache) NewerSince(key object.Key) time.Time {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	last, _ := e.newer.Get(key.Hash())
-	return last
-}
-
 // Changes returns the key's change count. It is above 0, and rises whenever the key's info is stored or dropped. A
 // caller that found no info in the store need not look again while the count stays the same.
 func (e *Cache) Changes(key object.Key) uint64 { return e.changesOf(key).Load() + 1 }
@@ -186,117 +157,3 @@ func (e *Cache) changesOf(key object.Key) *atomic.Uint64 {
 
 // slotOf returns a key's index in a table of the given length.
 func slotOf(h object.Hash, length int) int { return (int(h[0])<<8 | int(h[1])) % length }
-
-// maxNegative limits the errors in the negative cache. Each needs about 300 bytes.
-const maxNegative = 10_000
-
-// Negative keeps 404s and 403s of S3 for a short time. Where the configuration file sets stale_if_error, it also keeps
-// expired 404s, which only Stale returns. Safe for concurrent use.
-type Negative struct {
-	now      func() time.Time
-	validity *validity.Rules
-
-	mu    sync.Mutex
-	byKey cache.LRU[object.Hash, cachedError]
-}
-
-// cachedError is one entry of the negative cache.
-type cachedError struct {
-	key        object.Key
-	err        *object.OriginError
-	purgeIndex object.PurgeIndex
-	at, until  time.Time
-	mayBeStale bool // the error may be served in an outage
-}
-
-// Get returns the key's cached error, or nil. It sets the error's field Remembered to how much longer the error stays
-// cached. Get also returns the purge index that was read before the failed request was sent to S3.
-func (c *Negative) Get(key object.Key) (*object.OriginError, object.PurgeIndex) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	e, ok := c.byKey.Get(key.Hash())
-	if !ok {
-		return nil, object.PurgeIndex{}
-	}
-	left := e.until.Sub(c.now())
-	if e.key != key || left <= 0 || c.validity.Bucket(key).HasFallenBack() {
-		return nil, object.PurgeIndex{}
-	}
-	err := *e.err
-	err.Remembered, err.PurgeIndex = left, new(e.purgeIndex)
-	return &err, e.purgeIndex
-}
-
-// Stale returns the 404 that a read may get while S3 is down, or nil. The time limits are those of a cached object: a
-// confirmed read counts stale_if_error from S3's response, and other reads from the end of the lifetime.
-func (c *Negative) Stale(key object.Key, isConfirming bool) *object.OriginError {
-	c.mu.Lock()
-	e, _ := c.byKey.Get(key.Hash())
-	c.mu.Unlock()
-	if !e.mayBeStale || e.key != key {
-		return nil
-	}
-	limit := c.staleIfError(key)
-	if !isConfirming { // NotFound is 0 while a followed bucket has fallen back
-		limit += min(e.until.Sub(e.at), c.validity.Freshness(key).NotFound)
-	}
-	isTooOld := c.now().Sub(e.at) >= limit
-	// The lease must be checked before the purge marks are read.
-	if isTooOld || !c.validity.IsLeased(key) || c.validity.CheckKey(key, e.purgeIndex) != purge.Alive {
-		return nil
-	}
-	err := *e.err
-	err.Remembered = timing.Expired
-	return &err
-}
-
-// staleIfError returns the stale_if_error that the configuration file sets for a key, or 0.
-func (c *Negative) staleIfError(key object.Key) time.Duration {
-	return c.validity.Freshness(key).ChosenStaleIfError()
-}
-
-// Put caches an error, which is fresh for ttl. Even an error that is not cached ends a 404 that could be served stale.
-func (c *Negative) Put(key object.Key, err *object.OriginError, purgeIndex object.PurgeIndex, ttl time.Duration) {
-	isOwn404 := err.Status == http.StatusNotFound && err.PurgeIndex == nil
-	isListable := key.Part == 0 && key.Version == "" // otherwise no list could end the 404
-	now := c.now()
-	e := cachedError{
-		key: key, err: err, purgeIndex: purgeIndex, at: now, until: now.Add(ttl),
-		mayBeStale: isOwn404 && isListable && c.staleIfError(key) > 0,
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if ttl > 0 || e.mayBeStale {
-		c.byKey.Add(key.Hash(), e)
-	} else if old, _ := c.byKey.Get(key.Hash()); old.mayBeStale {
-		c.byKey.Remove(key.Hash())
-	}
-}
-
-// Remove drops the error of a key.
-func (c *Negative) Remove(key object.Key) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.byKey.Remove(key.Hash())
-}
-
-// MarkListed is for a key that a list has shown. It drops an error that was copied from another node, which it
-// recognizes by its PurgeIndex. The node's own error stays for Get, but is never served stale.
-func (c *Negative) MarkListed(key object.Key) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	switch e, ok := c.byKey.Get(key.Hash()); {
-	case ok && e.err.PurgeIndex != nil:
-		c.byKey.Remove(key.Hash())
-	case e.mayBeStale:
-		e.mayBeStale = false
-		c.byKey.Add(key.Hash(), e)
-	}
-}
-
-// Clear drops all errors.
-func (c *Negative) Clear() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.byKey.Clear()
-}

@@ -127,7 +127,7 @@ func TestWhenAWriterLearnsTheChangeCount(t *testing.T) {
 		"it does not if the write fails": {given{hugeHeaders}, false},
 		"it does not for a suspect info": {given{func(f *fixture) { f.info.Validated = time.Time{} }}, false},
 	}.check(t, func(f *fixture) bool {
-		known, _ := f.ReplaceInfo(f.key, f.info, 0)
+		known, _ := f.ReplaceInfo(f.key, f.info, new(f.LookUp(f.key, false)))
 		if known != 0 {
 			expect(f.t, "change count", known, f.Changes(f.key))
 		}
@@ -135,26 +135,20 @@ func TestWhenAWriterLearnsTheChangeCount(t *testing.T) {
 	})
 }
 
-func TestAMissingInfoIsLookedUpAgainOnlyAfterAChange(t *testing.T) {
+func TestAnEntryIsOutdatedOnlyAfterAChange(t *testing.T) {
 	f := newFixture(t)
-	finds := func(absentAt uint64) bool {
-		_, ok := f.CurrentInfo(f.key, absentAt)
-		return ok
-	}
-	absentAt := f.Changes(f.key)
-	f.do(infoStored) // bypasses the count, so only a lookup in the store finds the info
-	expect(t, "found with an unchanged count", finds(absentAt), false)
-	expect(t, "found without a count", finds(0), true)
+	entry := f.LookUp(f.key, false)
+	expect(t, "outdated at once", f.IsOutdated(f.key, &entry), false)
 	f.do(put)
-	expect(t, "found after a change", finds(absentAt), true)
+	expect(t, "outdated after a change", f.IsOutdated(f.key, &entry), true)
 }
 
 func TestTheTimeOfTheLastResponseOfS3IsRecorded(t *testing.T) {
-	responded, minute := func(f *fixture) { f.SetNewer(f.key) }, after(time.Minute)
+	responded, minute := func(f *fixture) { f.NoteAbsence(f.key, false) }, after(time.Minute)
 	others := func(n int) step {
 		return func(f *fixture) {
 			for i := range n {
-				f.SetNewer(numbered(i))
+				f.NoteAbsence(numbered(i), false)
 			}
 		}
 	}
@@ -162,7 +156,7 @@ func TestTheTimeOfTheLastResponseOfS3IsRecorded(t *testing.T) {
 		"a key without a response has the zero time": {given{others(1)}, time.Time{}},
 		"the latest response counts":                 {given{responded, minute, responded, minute}, start.Add(time.Minute)},
 		"a drop counts as a response":                {given{dropped(anyVersion), minute}, start},
-		"the table has a limit":                      {given{responded, others(maxNewer)}, time.Time{}},
+		"the table has a limit":                      {given{responded, others(maxRecent)}, time.Time{}},
 	}.check(t, func(f *fixture) time.Time { return f.NewerSince(f.key) })
 }
 

@@ -151,7 +151,7 @@ func TestWhichOffersTheHotSetAccepts(t *testing.T) {
 	}
 	first, body := infoOf(`"1"`, small), make([]byte, small)
 	var known uint64
-	firstStored := func(f *fixture) { known, _ = f.ReplaceInfo(f.key, f.info, 0) }
+	firstStored := func(f *fixture) { known, _ = f.ReplaceInfo(f.key, f.info, new(f.LookUp(f.key, false))) }
 	for name, offer := range map[string]step{
 		"with a change count":    func(f *fixture) { f.PutHot(f.key, first, body, known) },
 		"without a change count": func(f *fixture) { f.PutHot(f.key, first, body, 0) },
@@ -183,7 +183,7 @@ func TestAnOfferThatRacesWithANewVersionDoesNotStay(t *testing.T) {
 	old, current, body := infoOf(`"1"`, 1), infoOf(`"2"`, 1), []byte{1}
 	for i := range 200 {
 		f.key = numbered(i)
-		known, _ := f.ReplaceInfo(f.key, old, 0)
+		known, _ := f.ReplaceInfo(f.key, old, new(f.LookUp(f.key, false)))
 		var both sync.WaitGroup
 		both.Go(func() { f.PutHot(f.key, old, body, known) })
 		both.Go(func() { f.PutInfo(f.key, current) })

@@ -13,7 +13,7 @@ import (
 
 // ReadDiskHit answers a read of a small object, or of a short range, with one read from the disk. It handles only
 // simple hits: the bytes are stored, the info is fresh, and no purge may cover the bytes or the info. In all other
-// cases it returns nil, and leaves the read to owner.findAndRead.
+// cases it returns nil, and leaves the read to owner.readCurrent.
 func (e *Cache) ReadDiskHit(req *object.ReadRequest) *object.Result { return e.OpenDiskHit(req, nil) }
 
 // OpenDiskHit is like ReadDiskHit, but may leave the bytes in their file for the kernel to send. It does so only for a
@@ -83,6 +83,11 @@ func (e *Cache) SetSmallBody(key object.Key, f *validity.Found, res *object.Resu
 	if info.Size > store.HotMax {
 		return false
 	}
+	if f.Hot != nil {
+		res.Source, res.Stored = object.SourceHot, false
+		res.SetBytes(res.Offset, f.Hot.Body[res.Offset:res.Offset+res.Length])
+		return true
+	}
 	source, body := object.SourceHot, e.confirmedHotBody(key, f)
 	if body == nil {
 		var err error
@@ -99,9 +104,8 @@ func (e *Cache) SetSmallBody(key object.Key, f *validity.Found, res *object.Resu
 	return true
 }
 
-// confirmedHotBody returns the bytes of a version that S3 has just confirmed, if they are in the hot set and no purge
-// covers them. Otherwise it returns nil. It leaves hits to ReadHot, because the gateway reuses a request after a hit
-// from memory, and an info fetch may still refer to this one.
+// confirmedHotBody returns the bytes of a version that S3 has just revalidated, if they are in the hot set and no purge
+// covers them. Otherwise it returns nil.
 func (e *Cache) confirmedHotBody(key object.Key, f *validity.Found) []byte {
 	if f.Outcome != object.Revalidated {
 		return nil

@@ -146,7 +146,7 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 		l.o.Entries.DropInfo(key, object.Version{})
 	case !ok:
 		l.endNotFound(key)
-	case validity.IsSuspect(&info):
+	case validity.IsSuspect(&info), isBehind(list, e, &info):
 		return
 	case entries.Differs(&info, e):
 		l.o.Entries.MarkSuspect(key, info.Version)
@@ -158,6 +158,12 @@ func (l *Cache) compareStored(key object.Key, e *object.ListEntry, list *object.
 			l.o.Validity.Bucket(key).Count.ListedRenewed.Inc()
 		}
 	}
+}
+
+// isBehind reports whether a replica lists an object with no later date than the primary's info has.
+func isBehind(list *object.Listing, e *object.ListEntry, info *object.Info) bool {
+	hasDate := !e.LastModified.IsZero()
+	return list.Replica && !info.Replica && hasDate && e.LastModified.Unix() <= info.LastModified.Unix()
 }
 
 // endNotFound drops the cached 404 of a key that has appeared in a list.

@@ -5,6 +5,18 @@
 // The package also keeps reads consistent with lists. Once a list has shown a version of an object, no read may return
 // an older version (compare.go). In some buckets, no read may return an object that is missing from a list
 // (completelists.go). Lists also reveal writes that bypass the cluster (newnames.go).
+//
+// Listings renew objects only in exclusive buckets. Cached listings and those of other replicas renew none. A request
+// to S3 that a client shares with a node counts as the client's. So do the further pages that a hook with "hide" needs
+// for a client's listing. A listed object with a cached 404 is revalidated.
+//
+// All nodes keep the same recent pages of listings, so a sender sends just the digest of a page that it keeps. A node
+// that receives only a page's digest compares its kept copy of the page again, because it may have cached an older
+// version since the last listing.
+//
+// A node drops all cached listings of a bucket when it cannot tell which keys have changed. That happens after a purge
+// by tag, when the bucket becomes exclusive, when a writing node is lost, when purge marks are merged, and when the
+// node catches up from a Raft snapshot.
 package lists
 
 import (
@@ -123,7 +135,7 @@ func (l *Cache) query(
 	}
 	isCacheable := q.IsList() && b.Lists > 0
 	need := queryNeed{cache: isCacheable && (control == nil || !control.NoStore), isOwn: path.isOwn}
-	if isCacheable && l.o.Validity.IsLeased(q.Key) {
+	if isCacheable && l.mayServeCached(b, q) {
 		res := l.cachedList(ctx, b, q, control)
 		if res == nil && path.owner != "" {
 			res = l.readFromOwner(ctx, b, q, control, path.owner)
@@ -149,8 +161,12 @@ func (l *Cache) query(
 	return documentResult(d, res), nil
 }
 
-// cachedList returns a fresh list from this node's memory, or nil. The caller must have checked that this node may
-// serve cached data (validity.Rules.IsLeased).
+// mayServeCached reports whether this node gets all purges that would end a cached list.
+func (l *Cache) mayServeCached(b *buckets.Bucket, q *object.Query) bool {
+	return !b.HasFallenBack() && l.o.Validity.IsLeased(q.Key)
+}
+
+// cachedList returns a fresh list from this node's memory, or nil. The caller must have checked mayServeCached.
 func (l *Cache) cachedList(
 	ctx context.Context, b *buckets.Bucket, q *object.Query, control *object.CacheControl,
 ) *object.Result {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"rookery/internal/lib/stack"
 	"rookery/internal/object"
 	"rookery/internal/obs/trace"
 	"rookery/node/flight"
@@ -143,6 +144,7 @@ func (f *queryFetch) remove() {
 
 // resolve sends the query to S3, records the result, and wakes all clients that wait for the fetch.
 func (f *queryFetch) resolve() {
+	stack.Grow()
 	defer f.cancel()
 	l := f.cache
 	d, err := f.askS3()
@@ -240,7 +242,11 @@ func (f *queryFetch) send() (*document, error) {
 	}
 	f.bucket.S3.CountRequest()
 	purgeIndex := f.markSent()
-	fetched, err := f.bucket.Origin.Query(f.ctx, *q, object.Attempt{Wait: &f.wait, ReserveRoom: reserveRoom})
+	attempt := object.Attempt{Wait: &f.wait, ReserveRoom: reserveRoom}
+	if !f.bucket.Writes.IsWatched { // the search for new names needs the entries on this node
+		attempt.SkipsEntries = f.bucket.PassesLists
+	}
+	fetched, err := f.bucket.Origin.Query(f.ctx, *q, attempt)
 	keepFirst()
 	if err != nil {
 		documents.budget.Release(q.Key.Bucket, reserved)
@@ -275,6 +281,9 @@ func (f *queryFetch) announce(d *document) {
 	}
 	if f.bucket.Writes.IsWatched {
 		f.cache.reportNewNames(&f.query, d, list)
+	}
+	if passes := f.bucket.PassesLists; passes != nil && passes() {
+		list.Entries = nil // the other nodes get only the page's ID, for the ledger
 	}
 	f.cache.Announce(list)
 	text := *d.Document

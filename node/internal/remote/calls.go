@@ -27,10 +27,9 @@ func RequestFor(p *flight.Part, requestID string) *object.ReadRequest {
 	return partOf(p, requestID).ReadRequest()
 }
 
-// storedInfoRequest returns a request for the metadata (object.Info) that another node has stored for key. If complete
-// is set, the request does not accept partial metadata, which lacks the object's checksums.
-func storedInfoRequest(key object.Key, complete bool) *object.ReadRequest {
-	return &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: !complete}
+// storedInfoRequest returns a request for the metadata (object.Info) that another node has stored for key.
+func storedInfoRequest(key object.Key) *object.ReadRequest {
+	return &object.ReadRequest{Key: key, HeadOnly: true, OnlyIfHave: true, AcceptsPartial: true}
 }
 
 // storedBytesRequest returns a request for the byte range p. The other node must answer from its stored bytes, without
@@ -68,6 +67,12 @@ func (r *Nodes) Confirm(
 	op := peerop.Confirmation{Part: partOf(p, requestID), MayLeaveEarly: p.MayLeaveEarly, Priority: p.Priority}
 	res, err := r.call(ctx, b, node, op)
 	return err == nil && res.Outcome != object.Hit, err
+}
+
+// Release tells a node that a read of the version that p names has ended (see peerop.Release).
+func (r *Nodes) Release(ctx context.Context, b *buckets.Bucket, node string, p *flight.Part, requestID string) error {
+	_, err := r.call(ctx, b, node, peerop.Release{Part: partOf(p, requestID)})
+	return err
 }
 
 // FetchAhead asks a node to prefetch the byte range p from S3 (see peerop.FetchAhead). It does not wait for the bytes.

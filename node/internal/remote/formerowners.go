@@ -61,12 +61,9 @@ func (r *Nodes) FormerOwners(in *ring.Ring, key object.Key, extent int64) []stri
 // FormerInfo returns the metadata (info) that a former owner has stored for key. If offeredBy is not empty, it asks
 // only the node of that name. The info may be stale. FormerInfo returns nil if no node has an info, or if this node has
 // received a more recent response from S3. It ignores an info without a strong ETag, because the missing bytes of such
-// an object could not be fetched. If complete is set, it also ignores partial infos, which lack the object's checksums.
-func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string, complete bool) *object.Info {
-	if r.IsAlone() {
-		return nil
-	}
-	req := storedInfoRequest(key, complete)
+// an object could not be fetched.
+func (r *Nodes) FormerInfo(ctx context.Context, key object.Key, offeredBy string) *object.Info {
+	req := storedInfoRequest(key)
 	if offeredBy != "" {
 		req.IsOnlySource = true
 		return r.infoAt(ctx, offeredBy, req)
@@ -99,7 +96,7 @@ func (r *Nodes) infoAt(ctx context.Context, node string, req *object.ReadRequest
 // object's metadata. It returns "" if none has.
 func (r *Nodes) HolderOf(ctx context.Context, in *ring.Ring, key object.Key) string {
 	return askAll(ctx, r.Tasks, r.FormerOwners(in, key, 0), func(ctx context.Context, name string) string {
-		if r.infoAt(ctx, name, storedInfoRequest(key, false)) == nil {
+		if r.infoAt(ctx, name, storedInfoRequest(key)) == nil {
 			return ""
 		}
 		return name

@@ -73,7 +73,7 @@ func (v Inventory) infoAt(ctx context.Context, node string, key object.Key) (*ob
 // requestInfo reads the info from a node's cache. The error may be a cached 404 or 403.
 func (v Inventory) requestInfo(ctx context.Context, node string, key object.Key) (*object.Info, error) {
 	before := v.nodes.validity.PurgeIndex()
-	req := storedInfoRequest(key, false)
+	req := storedInfoRequest(key)
 	req.IsOnlySource = true
 	res, err := v.lookUp(ctx, node, peerop.Read{ReadRequest: req})
 	if err != nil {

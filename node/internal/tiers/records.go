@@ -6,6 +6,47 @@
 // the object's chunks then takes the bytes from the record, as if the bytes came from the key's former owner. Objects
 // that S3 sends are written to the tier in the background (write.go). Package node, not this package, decides when a
 // tier is asked.
+//
+// # Reading
+//
+// Only the key's owner, or a successor in its place, asks the tier. It does so once for a read, and never for a read
+// with no-store or only-if-cached.
+//
+// S3 gets no request if the record is fresh and of this council, and the node has a lease. S3 gets the request of a
+// miss if the record is missing, invalid, or covered by a hard purge of this council. S3 gets a HEAD if the record:
+//
+//   - is stale, covered by a soft purge or a merged purge mark, or of another council;
+//   - may differ from what S3 or a listing last showed this node, or was validated in the future;
+//   - is read without a lease, during a pending write, or while the node's stored info is purged.
+//
+// An outdated record of another council causes no purge. No purge could cover that record, so each read of a deleted
+// object would otherwise order a purge.
+//
+// # Writing
+//
+// If S3 sends the whole object, or accepts an upload that is cached, the node writes the record from the same bytes. If
+// S3 sends a range, the node first fetches the other bytes, unless a tier has failed within the last second.
+//
+// If S3 reports no change of an object whose bytes are all stored or in a record, the node writes the record only if
+// that is of another council, purged or partial, or if half of its TTL has passed. For objects that are never fresh, it
+// does so once a minute.
+//
+// Variants are not written. Another council could not revalidate them at S3, and clients could displace the originals
+// by requesting many variants.
+//
+// # Memory
+//
+// Reads and writes of records each get a quarter of the memory for fetches, so slow writes delay no read. A write is
+// dropped after a second without memory, or if 1,024 others are under way. A read without memory keeps only the
+// record's info, and gets the bytes from S3 unless memory becomes free within a second. Records that are still arriving
+// are limited only by the number of connections.
+//
+// # Accepted limits
+//
+//   - A node notices that a restored record is outdated only from purges, from listings since its start, and for the
+//     last 10,000 keys for which S3 has sent a response. Otherwise it may serve the record while that is fresh.
+//   - Keys share 16,384 slots for the entries of listings. A collision makes the node revalidate a record once.
+//   - Two councils that read one object keep replacing each other's record, at one request to S3 each time.
 package tiers
 
 import (

@@ -52,15 +52,19 @@ const (
 	// the reader needs from the extent. Without this allowance, each of many concurrent readers would open a GET for a
 	// further extent just to confirm the version.
 	RecentGet = time.Second
-	// ExpectFor is how long a GET for uncached bytes stays open while the reader that needs these bytes has not arrived
-	// yet. The reader may be late because it is still reading earlier bytes of the object from another node.
+	// ExpectFor is how long a GET for uncached bytes waits for a reader that is still reading earlier bytes of the
+	// object from another node. The wait ends sooner if the reader's node reports that the read has ended.
 	ExpectFor = 30 * time.Second
-	// HoldFor is how long the GET for a far gap stays open without a reader, so that a tool which opens a file again
-	// and again costs few such GETs. It is short, because an open GET delays an upload of its object at MinIO.
-	HoldFor = 5 * time.Second
+	// HoldFor is how long the GET for a far gap stays open after its last reader has left, so that a tool which opens a
+	// file again and again costs few such GETs. It is short, because an open GET delays an upload of its object at
+	// MinIO.
+	HoldFor = 1500 * time.Millisecond
+	// ShareFor is the age of such a GET up to which HoldFor applies. Without it, repeated opens would keep one GET open
+	// for ever. It is half of the default timeout for S3, so that an upload which waits for the GET still succeeds.
+	ShareFor = 10 * time.Second
 	// ExpectCheck is how often a paused fetch checks whether ExpectFor or HoldFor has passed. It must poll, because the
 	// node's clock has no timers.
-	ExpectCheck = time.Second
+	ExpectCheck = 250 * time.Millisecond
 )
 
 // Purges and lists.
@@ -77,6 +81,11 @@ const (
 	// purge of the old version to complete. A healthy cluster needs less time. Without this limit, one failing node
 	// would delay the reader by a whole lease period.
 	ReplacedWait = 250 * time.Millisecond
+	// RenewEvery is how often the revalidation of an unchanged object without a TTL is written to the disk. The ledger
+	// compares an object's age with an hour, so a minute is exact enough.
+	RenewEvery = time.Minute
+	// DistrustHeadsFor is how long conditional GETs replace a bucket's HEADs after several have had false responses.
+	DistrustHeadsFor = time.Minute
 	// KeepWait limits the wait for the HEAD that confirms the new version after the purge of the old version. If the
 	// HEAD times out, the reader still gets the bytes, but they are not stored.
 	KeepWait = time.Second

@@ -25,6 +25,43 @@
 //
 // The package does not choose versions: every request for bytes carries the version (the pin) and the purge mark of the
 // client's body that needs the bytes.
+//
+// # Reasons
+//
+//   - The owner opens the object before it sends a referral, so that the referral names the right version, and a fetch
+//     from S3 has already begun.
+//   - A tree begins only while a body of the same bytes is open, because a relay copies the bytes through memory. A
+//     lone reader keeps sendfile and splice, and writes no copy.
+//   - The owner refers a root to itself instead of sending the bytes at once. The relay must outlive its client's
+//     request, so it needs a request of its own. The owner keeps a cold body open for a second, so that the GET
+//     continues.
+//   - A parent has two children. With limited links, the time is the size divided by the rate, times the number of
+//     children. A chain would halve it, but its depth would grow with the readers.
+//   - A relay stays two pieces ahead of its fastest reader. Open ranges and slow clients then cause no more fetches
+//     from S3 than without a tree.
+//   - A slow member is closed but keeps its parent, and the response to their next report tells the members below it to
+//     leave. If its relay ended, it would ask again together with its children, and could become their parent again.
+//   - The owner never learns when a member ends, because that would cost a message for each range. A failed referral
+//     closes the members that have moved on, and a tree expires 10 s after the owner's last request, report or body.
+//
+// # Purges
+//
+// The bytes of a relay have the purge index that their request named as its mark, like other copies. A parent first
+// applies the purge that a child names. It then offers only relays and stored bytes whose index is not below the higher
+// of both marks.
+//
+// # Limits
+//
+// Relays use at most a twelfth of cache.memory, and a node also stores a relayed file that fits into cluster.copies.
+// Nodes with weight: 0 serve later readers from their disks, for the last 64 GiB or 1,024 files that an owner has sent.
+//
+// A node that loses its parent asks the owner again and resumes at the same byte, after one round trip if the parent
+// has stopped, and after 3 s if it is frozen. It leaves a slow parent after about 3 s, or after 10 s on a very slow
+// link.
+//
+// A range of at least 2 MiB that lies far ahead of a whole read of the same file at the same node can wait 3 s for its
+// parent, and cost the owner a copy for every node. If both children of the owner are very slow, they can delay the
+// others for up to 64 MiB.
 package trees
 
 import (

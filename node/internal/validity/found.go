@@ -10,6 +10,7 @@ import (
 	"rookery/internal/purge"
 	"rookery/node/flight"
 	"rookery/node/internal/timing"
+	"rookery/store"
 )
 
 // Found is the result of looking up a key's info. Rules.Result copies most of its fields to an object.Result.
@@ -23,6 +24,9 @@ type Found struct {
 	// 0 if the info did not come from the store.
 	Changes uint64
 
+	// Hot is the object in the hot set, if S3 has revalidated it and the cache has not changed. Otherwise it is nil.
+	Hot *store.HotObject
+
 	Changed, Requested, Collapsed bool
 }
 
@@ -31,6 +35,9 @@ func (v *Rules) Result(f *Found, res *object.Result) *object.Result {
 	*res = object.Result{
 		Info: *f.Info, Source: f.Source, Outcome: f.Outcome, Collapsed: f.Collapsed,
 		TTL: v.TTL(v.Now(), f.Info, f.Life), Changed: f.Changed, Requested: f.Requested, ForwardStatus: f.Status,
+	}
+	if f.Hot != nil {
+		res.Prepared = &f.Hot.Prepared
 	}
 	if f.Outcome == object.Stale { // a soft purge can make an info stale while its TTL is still positive
 		res.TTL = min(res.TTL, timing.Expired)
@@ -47,6 +54,8 @@ type Stored struct {
 	// IsSuspect says that the info must be revalidated with S3 before any use. The info is suspect if this node may
 	// have missed a purge that covers it, or if a list has contradicted it.
 	IsSuspect bool
+	// isSettled says that only settled merged marks make the info suspect. These do not end stale-if-error.
+	isSettled bool
 
 	rules *object.Freshness
 }
@@ -58,10 +67,14 @@ func (v *Rules) CheckInfo(key object.Key, f Found, unleased bool) Stored {
 		s.Age = max(s.Age, f.Life.Fresh+f.Life.StaleWhileRevalidate)
 	}
 	status := v.CheckPurges(key, f.Info)
+	s.IsSuspect = unleased || IsSuspect(f.Info)
+	if status == purge.Suspect && !s.IsSuspect {
+		status = v.CheckPurgesInOutage(key, f.Info)
+		s.IsSuspect, s.isSettled = true, status < purge.Suspect
+	}
 	if status == purge.Stale {
 		s.Age = max(s.Age, f.Life.Fresh)
 	}
-	s.IsSuspect = unleased || status == purge.Suspect || IsSuspect(f.Info)
 	return s
 }
 
@@ -82,7 +95,7 @@ func (s *Stored) Use(req *object.ReadRequest) object.Use {
 
 // IsFreshButRefused reports whether only a client's cache directives make the node revalidate the info.
 func (s *Stored) IsFreshButRefused(req *object.ReadRequest) bool {
-	return s.Age < s.Life.Fresh && req.CacheControl.Strict() && !req.CacheControl.Confirms
+	return s.Age < s.Life.Fresh && req.CacheControl.Strict() && !req.CacheControl.IsStrong
 }
 
 // UsedAs returns the lookup's result for an info that is served without a revalidation. The outcome is object.Stale
@@ -99,9 +112,9 @@ func (s *Stored) UsedAs(use object.Use) Found {
 // returns the cached info, marked as stale. Otherwise it returns an error.
 func (s *Stored) WithoutS3(ctx context.Context, req *object.ReadRequest, err error) (Found, error) {
 	switch {
-	case IsServerError(err) && s.IsSuspect:
+	case IsServerError(err) && s.IsSuspect && !s.isSettled:
 		return Found{}, notRevalidated(err)
-	case !IsServerError(err) || ctx.Err() != nil || !s.isUsableInOutage(req):
+	case !IsServerError(err) || ctx.Err() != nil || !s.isUsableInOutage(req, err):
 		return Found{}, err
 	}
 	f := s.Found
@@ -113,15 +126,22 @@ func (s *Stored) WithoutS3(ctx context.Context, req *object.ReadRequest, err err
 }
 
 // isUsableInOutage reports whether a request may get the info although S3 has failed to revalidate it.
-func (s *Stored) isUsableInOutage(req *object.ReadRequest) bool {
+func (s *Stored) isUsableInOutage(req *object.ReadRequest, err error) bool {
 	switch {
-	case req.Suspect == s.Info.Version, s.Age >= s.Life.Fresh+s.Life.StaleIfError:
+	case req.Suspect == s.Info.Version:
 		return false
-	case req.CacheControl.IsConfirming():
-		return s.Age < s.rules.ChosenStaleIfError()
+	case errors.Is(err, ErrOlderReplica): // the replica's response would have been served, and the info is newer
+		return true
+	case s.Age >= s.Life.Fresh+s.Life.StaleIfError:
+		return false
+	case req.CacheControl.IsStrongRead():
+		return s.Age < s.rules.StatedStaleIfError()
 	}
 	return req.CacheControl == nil || !req.CacheControl.NoCache
 }
+
+// ErrOlderReplica is wrapped in the error of a revalidation at a replica whose version is older than the cached one.
+var ErrOlderReplica = errors.New("the replica has an older version")
 
 // notRevalidated returns the error for an object that may have been purged and that S3 could not revalidate. It turns
 // an *object.OriginError into a 503, and returns other errors unchanged.

@@ -23,25 +23,24 @@ func (v *Rules) CauseOfMiss(key object.Key, isPurged bool) object.Cause {
 }
 
 // CauseOfRevalidation returns why a reader must revalidate a stored info. Every expired info gives object.CauseExpired,
-// whether the info's lifetime came from a header or from a setting. Only a request that a chosen lifetime would have
-// saved gives object.CauseConfirmed. isWhole is as for ConfirmsOpen.
+// whether the info's TTL came from a header or from a setting. Where the file states no freshness, the cause is
+// object.CauseConfirmed unless the request would also be sent under the advised TTL. isWhole is as for ConfirmsOpen.
 func (v *Rules) CauseOfRevalidation(
 	req *object.ReadRequest, s *Stored, isLeased bool, isWhole func() bool,
 ) object.Cause {
+	life := s.rules.Advised().Lifetime(s.Info)
 	switch {
 	case IsSuspect(s.Info), req.Suspect == s.Info.Version, v.CheckPurges(req.Key, s.Info) != purge.Alive:
 		return object.CauseChanged
-	case s.Age >= s.Life.Fresh:
+	case s.Age >= life.Fresh:
 		return object.CauseExpired
 	case !isLeased:
 		return object.CauseNoLease
-	case s.Life.For(s.Age, req.CacheControl) == object.UseNot && !req.CacheControl.IsConfirming():
+	case life.For(s.Age, req.CacheControl) == object.UseNot && !req.CacheControl.IsStrongRead():
 		return object.CauseRequested
 	case !req.Accepts(s.Info): // the request needs the object's checksums, which a partial info lacks
 		return object.CauseUncached
-	case req.Purpose == object.ToOpen && req.Range.Kind != object.Whole:
-		return object.CauseConfirmed
-	case req.CacheControl.IsConfirming() && !v.ConfirmsOpen(req, s.Info, s.Life, s.Age, isWhole):
+	case !s.rules.IsStated() && !v.ConfirmsOpen(req, s.Info, life, s.Age, isWhole):
 		return object.CauseConfirmed
 	}
 	return object.CauseHead

@@ -42,6 +42,12 @@ func (v *Rules) CheckPurges(key object.Key, info *object.Info) purge.Validity {
 	return v.Purges.Judge(key, v.tags(key, info), info.PurgeIndex)
 }
 
+// CheckPurgesInOutage is like CheckPurges, for an info that S3 has failed to revalidate. It ignores the merged marks of
+// writers that have purged their writes since.
+func (v *Rules) CheckPurgesInOutage(key object.Key, info *object.Info) purge.Validity {
+	return v.Purges.JudgeInOutage(key, v.tags(key, info), info.PurgeIndex)
+}
+
 // CheckPurgesSince is like CheckPurges, but lets a reader ignore the purges that came after the reader arrived. arrival
 // is this node's position in the purge log at that moment. An info that was fetched at or after that position is always
 // accepted. If later purges counted too, a steady stream of purges would restart the read again and again.

@@ -4,7 +4,6 @@ package validity
 
 import (
 	"math"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -150,19 +149,6 @@ func MayMixVersions(req *object.ReadRequest, size int64) bool {
 func coversAll(r object.Range, size int64) bool {
 	from, to, err := r.Resolve(size)
 	return err == nil && to-from == size
-}
-
-// changingHeaders are the headers for tags, replication, locks, restores and lifecycle rules. S3
-// changes them without a new ETag or Last-Modified.
-var changingHeaders = map[string]bool{
-	"X-Amz-Tagging-Count": true, "X-Amz-Replication-Status": true, "X-Amz-Object-Lock-Mode": true,
-	"X-Amz-Object-Lock-Retain-Until-Date": true, "X-Amz-Object-Lock-Legal-Hold": true,
-	"X-Amz-Restore": true, "X-Amz-Expiration": true, "X-Amz-Storage-Class": true,
-}
-
-// HasChangingHeaders reports whether an info has one of the changingHeaders.
-func HasChangingHeaders(info *object.Info) bool {
-	return slices.ContainsFunc(info.Header, func(f object.Field) bool { return changingHeaders[f.Name] })
 }
 
 // MaxRestarts limits how often a read starts again because S3 has replaced the version that it was reading.

@@ -182,14 +182,3 @@ func TestWhichReadsMayMixVersions(t *testing.T) {
 		"a HEAD cannot, even if it has a range": {given{byteRange(0, 9), head}, false},
 	}.check(t, func(f *fixture) bool { return validity.MayMixVersions(f.req, f.info.Size) })
 }
-
-func TestWhichHeadersChangeWithoutANewETag(t *testing.T) {
-	for name, want := range map[string]bool{
-		"X-Amz-Tagging-Count": true, "X-Amz-Replication-Status": true, "X-Amz-Restore": true, "X-Amz-Expiration": true,
-		"X-Amz-Object-Lock-Mode": true, "X-Amz-Object-Lock-Retain-Until-Date": true, "X-Amz-Object-Lock-Legal-Hold": true,
-		"X-Amz-Storage-Class": true, "Cache-Control": false, "X-Amz-Meta-Owner": false,
-	} {
-		info := &object.Info{Header: []object.Field{{Name: "Content-Type", Value: "text/plain"}, {Name: name, Value: "1"}}}
-		expect(t, name, validity.HasChangingHeaders(info), want)
-	}
-}

@@ -1,7 +1,42 @@
 // Package variants reads and makes variants. A variant is an object that is derived from a source object, such as a
-// resized picture. It is stored, copied and purged like any object, but is never requested from S3. The variant's owner
+// resized image. It is stored, copied and purged like any object, but is never requested from S3. The variant's owner
 // reads the source as a client would (source.go). Readers that have read the same version of the source share one job
-// (job.go). The variant's info is computed from the source's info (info.go). See docs/dev/derive.md.
+// (job.go). The variant's info is computed from the source's info (info.go).
+//
+// A variant has its source's tags, freshness and purge index, so a hit is one ordinary look-up. Otherwise the owner
+// acts by the state of the stored variant:
+//
+//   - If it needs revalidation, the owner reads the source's info. The same version renews the variant.
+//   - If it is missing, purged or of another version, the owner reads the source, and starts or joins that version's
+//     job. If nothing is stored, the owner tries a former owner first.
+//   - If it loses a chunk during a response, the owner makes it again, and continues only if its version is the same.
+//
+// # Jobs and their results
+//
+//   - A job that will store its result continues without readers. only-if-cached starts no job. Jobs reserve no memory
+//     for fetches.
+//   - A client's no-store prevents storing a variant. A small variant of a source above the bucket's maximum size is
+//     stored.
+//   - If the source needs no change, the stored variant is an empty marker. The client's node then serves the source,
+//     provided that its version matches the marker.
+//   - If an owner cannot make the variant (ErrCannotDerive), its successor does.
+//   - A read counts as one hit or miss, plus a job's further reads of the source. The savings and the hottest objects
+//     use the source's name.
+//
+// # Spread variants
+//
+// A variant normally belongs entirely to its source's owner. A spread variant needs only some ranges of the source, and
+// belongs to the owner of the extent that its description names. Its maker's reads start no read-ahead.
+//
+// # Variants made ahead
+//
+// A read with Ahead returns at once, and the owner starts a job that readers can join. Nothing is retried, and no job
+// starts for a variant that could not be stored. If the owner lacks the maker's program, its successor makes the
+// variant only when a reader asks.
+//
+// Three limits keep workers and memory free for readers. A node sends, and an owner keeps, at most 64 such requests. An
+// owner runs one such job for every two CPUs. When a reader's job has to wait, the node cancels all jobs that never had
+// a reader.
 package variants
 
 import (
@@ -93,7 +128,7 @@ func (v *Reader) Open(ctx context.Context, b *buckets.Bucket, req *object.ReadRe
 		if res, err = v.readUnchanged(ctx, b, req, res, suspect); err != nil {
 			return nil, err
 		}
-		hasOtherHeaders := req.CacheControl.IsConfirming() && !modified.Equal(res.Info.LastModified)
+		hasOtherHeaders := req.CacheControl.IsStrongRead() && !modified.Equal(res.Info.LastModified)
 		if marker == markerVersion(&res.Info) && !hasOtherHeaders {
 			return res, nil
 		}
@@ -150,15 +185,15 @@ func (v *Reader) readUnchanged(
 	// Read the marker's fields now, because reading the source may overwrite the marker's memory.
 	source, isMade, outcome := *req, marker.Made, marker.Outcome
 	source.Key, source.Suspect, source.Transient = req.Key.Source(), suspect, false
-	isConfirmed := req.CacheControl.IsConfirming() && req.CacheControl.NoCache && outcome != object.Stale
-	if isConfirmed { // S3 has confirmed the source for the marker, and Open compares the two
-		source.CacheControl, source.Purpose = req.CacheControl.AfterConfirmation(), object.ToRead
+	isRevalidated := req.CacheControl.IsStrongRead() && req.CacheControl.NoCache && outcome != object.Stale
+	if isRevalidated { // the read of the marker has revalidated the source, and Open compares the two
+		source.CacheControl, source.Purpose = req.CacheControl.AfterRevalidation(), object.ToRead
 	}
 	res, err := v.read(ctx, b, &source)
 	if err != nil {
 		return nil, err
 	}
-	if isConfirmed && res.Outcome == object.Hit {
+	if isRevalidated && res.Outcome == object.Hit {
 		res.Outcome = object.Revalidated
 	}
 	res.Unchanged, res.Made = true, isMade

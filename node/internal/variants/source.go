@@ -105,6 +105,9 @@ func (s *source) openAgain(ctx context.Context, r object.Range) (io.ReadCloser, 
 	req.CacheControl = &object.CacheControl{
 		NoStore: !allowsStoring(s.req), MaxAge: object.NoLimit, MaxStale: object.AnyAge,
 	}
+	if s.req.CacheControl.IsStrongRead() {
+		req.CacheControl = s.req.CacheControl.AfterRevalidation()
+	}
 	res, err := s.reader.readSource(ctx, s.bucket, &req)
 	switch {
 	case err != nil:

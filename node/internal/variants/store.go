@@ -88,7 +88,7 @@ func (v *Reader) copyFromFormerOwner(ctx context.Context, key object.Key) bool {
 		if _, ok := v.Store.Info(key); ok {
 			return true, nil
 		}
-		info := v.remote.FormerInfo(ctx, key, "", false)
+		info := v.remote.FormerInfo(ctx, key, "")
 		return info != nil && v.copyVersion(ctx, key, info), nil
 	})
 	return isCopied.(bool)

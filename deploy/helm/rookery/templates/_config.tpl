@@ -30,7 +30,7 @@
 {{- $given := deepCopy .Values.config }}
 {{- if (.Values.sessions).enabled }}
 {{- $own = merge $own (include "rookery.sessions" . | fromYaml) }}
-{{- include "rookery.stateTokens" (dict "buckets" $given.buckets "optIn" .Values.sessions.optIn) }}
+{{- include "rookery.stateTokens" (dict "buckets" $given.buckets "optIn" (ne (toString .Values.sessions.optIn) "false")) }}
 {{- end }}
 {{- $all := mergeOverwrite $own $given }}
 {{- /* The buckets come last and in brackets, so that a node refuses a file that is cut short. */}}

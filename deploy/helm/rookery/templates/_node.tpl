@@ -114,7 +114,7 @@ the volume cache. The dict has the root as "root", and the zone of a zone's Stat
           securityContext: {{ include "rookery.security" . }}
           volumeMounts:
             - {name: config, mountPath: /etc/rookery, readOnly: true}
-            - {name: secrets, mountPath: /secrets, readOnly: true} # the whole folder: single files would not follow changes
+            - {name: secrets, mountPath: /secrets, readOnly: true} # the whole directory: single files would not follow changes
             - {name: cache, mountPath: /var/lib/rookery}
             {{- range $i, $_ := .Values.disks }}
             - {name: disk-{{ $i }}, mountPath: /mnt/disk-{{ $i }}}

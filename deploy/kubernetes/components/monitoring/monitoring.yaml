@@ -37,7 +37,7 @@ spec:
         record: rookery:target:down
       - alert: RookeryClusterDown
         annotations:
-          runbook: docs/metrics.md#rookeryclusterdown
+          runbook: docs/reference/troubleshooting.md#a-node-is-down-or-does-not-start
           summary: No node of {{ $labels.job }} answers Prometheus, so clients are probably
             not served.
         expr: group by (job, namespace) (last_over_time(rookery:target:down{weight!="0"}[1h])
@@ -47,7 +47,7 @@ spec:
           severity: critical
       - alert: RookeryNodeDown
         annotations:
-          runbook: docs/metrics.md#rookerynodedown
+          runbook: docs/reference/troubleshooting.md#a-node-is-down-or-does-not-start
           summary: '{{ $labels.instance }} does not answer Prometheus. Any other nodes
             serve its objects.'
         expr: rookery:target:down
@@ -56,7 +56,7 @@ spec:
           severity: warning
       - alert: RookeryNodeGone
         annotations:
-          runbook: docs/metrics.md#rookerynodegone
+          runbook: docs/reference/troubleshooting.md#a-node-is-down-or-does-not-start
           summary: 'A node of {{ $labels.job }} is gone: Prometheus finds only {{ $value
             }}. See whether a pod is pending.'
         expr: |-
@@ -75,7 +75,7 @@ spec:
           severity: warning
       - alert: RookeryNodeRestarts
         annotations:
-          runbook: docs/metrics.md#rookerynoderestarts
+          runbook: docs/reference/troubleshooting.md#a-node-is-down-or-does-not-start
           summary: '{{ $labels.instance }} has restarted {{ $value }} times in an hour.
             It probably crashes, or is killed for lack of memory.'
         expr: changes(process_start_time_seconds[1h]) > 3 and on (job, instance) last_over_time(rookery_build_info[1h])
@@ -83,7 +83,7 @@ spec:
           severity: warning
       - alert: RookeryReloadFailed
         annotations:
-          runbook: docs/metrics.md#rookeryreloadfailed
+          runbook: docs/reference/troubleshooting.md#configuration-secrets-and-certificates
           summary: '{{ $labels.instance }} refuses its new configuration file and keeps
             using the previous one. /health and the log have the reason.'
         expr: rookery_config_reload_failed == 1
@@ -92,7 +92,7 @@ spec:
           severity: warning
       - alert: RookeryFilesNotReloaded
         annotations:
-          runbook: docs/metrics.md#rookeryfilesnotreloaded
+          runbook: docs/reference/troubleshooting.md#configuration-secrets-and-certificates
           summary: '{{ $labels.instance }} cannot use the changed files of {{ $labels.files
             }} and keeps using the old ones.'
         expr: increase(rookery_file_reload_errors_total[15m]) > 0
@@ -101,16 +101,16 @@ spec:
           severity: warning
       - alert: RookeryTokenFileUnusable
         annotations:
-          runbook: docs/metrics.md#rookerytokenfileunusable
-          summary: '{{ $labels.instance }} cannot use the token_file of a limited token,
-            so its team may be locked out. /health names the token.'
+          runbook: docs/reference/troubleshooting.md#configuration-secrets-and-certificates
+          summary: '{{ $labels.instance }} cannot use the token_file of an admin token,
+            so its users may be locked out. /health or the log names the token.'
         expr: rookery_admin_token_files_unusable > 0
         for: 5m
         labels:
           severity: warning
       - alert: RookeryCertificateExpires
         annotations:
-          runbook: docs/metrics.md#rookerycertificateexpires
+          runbook: docs/reference/troubleshooting.md#configuration-secrets-and-certificates
           summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }}
             expires in {{ $value | humanizeDuration }}.
         expr: label_replace({__name__=~"rookery_((server|admin|peer)_certificate|client_ca)_expiry_seconds"},
@@ -119,7 +119,7 @@ spec:
           severity: warning
       - alert: RookeryCertificateNotIssued
         annotations:
-          runbook: docs/metrics.md#rookerycertificatenotissued
+          runbook: docs/reference/troubleshooting.md#configuration-secrets-and-certificates
           summary: '{{ $labels.instance }} needs a new certificate, and has got none from
             the CA.'
         expr: rookery_acme_order_due == 1
@@ -128,7 +128,7 @@ spec:
           severity: warning
       - alert: RookeryRevocationListExpires
         annotations:
-          runbook: docs/metrics.md#rookeryrevocationlistexpires
+          runbook: docs/reference/troubleshooting.md#configuration-secrets-and-certificates
           summary: A revocation list of {{ $labels.instance }} expires in {{ $value |
             humanizeDuration }}. Then all certificates of its CA are refused.
         expr: rookery_client_crl_expiry_seconds < 4 * 3600
@@ -136,7 +136,7 @@ spec:
           severity: critical
       - alert: RookeryDiskFull
         annotations:
-          runbook: docs/metrics.md#rookerydiskfull
+          runbook: docs/reference/troubleshooting.md#a-disk-is-full-slow-or-failing
           summary: '{{ $labels.instance }} cannot cache new objects: its disk is full
             or fails.'
         expr: rookery_disk_full == 1
@@ -145,21 +145,21 @@ spec:
           severity: warning
       - alert: RookeryDiskGivenUp
         annotations:
-          runbook: docs/metrics.md#rookerydiskgivenup
+          runbook: docs/reference/troubleshooting.md#a-disk-is-full-slow-or-failing
           summary: '{{ $labels.instance }} runs without one of its disks.'
         expr: rookery_disks_given_up > 0
         labels:
           severity: warning
       - alert: RookeryCorruptRecords
         annotations:
-          runbook: docs/metrics.md#rookerycorruptrecords
+          runbook: docs/reference/troubleshooting.md#a-disk-is-full-slow-or-failing
           summary: The disk of {{ $labels.instance }} returns other bytes than were written.
         expr: increase(rookery_corrupt_records_total[1h]) > 0
         labels:
           severity: warning
       - alert: RookeryRingsDiffer
         annotations:
-          runbook: docs/metrics.md#rookeryringsdiffer
+          runbook: docs/reference/troubleshooting.md#the-cluster-is-split
           summary: The nodes disagree on the owners of objects, so more than one node
             requests the same object from S3.
         expr: group by (job, namespace) (rookery_ring_digest) and on (job) (max by (job)
@@ -169,9 +169,9 @@ spec:
           severity: warning
       - alert: RookeryNoLeader
         annotations:
-          runbook: docs/metrics.md#rookerynoleader
-          summary: 'The council has no leader: purges wait, and each hit is confirmed
-            by S3. Bring back its voters; if they or their disks are gone for good, run
+          runbook: docs/reference/troubleshooting.md#a-node-has-no-lease
+          summary: 'The council has no leader: purges wait, and each hit is revalidated
+            at S3. Bring back its voters; if they or their disks are gone for good, run
             `rookery council new`.'
         expr: group by (job, namespace) (rookery_council_leader) and on (job) (sum by
           (job) (rookery_council_leader) == 0)
@@ -180,7 +180,7 @@ spec:
           severity: critical
       - alert: RookeryQuorumLost
         annotations:
-          runbook: docs/metrics.md#rookeryquorumlost
+          runbook: docs/reference/troubleshooting.md#a-node-has-no-lease
           summary: Most voters of the council are gone, or have returned with empty disks.
             If they will not return with their disks, run `rookery council new` on one
             node.
@@ -192,7 +192,7 @@ spec:
           severity: critical
       - alert: RookeryTwoCouncils
         annotations:
-          runbook: docs/metrics.md#rookerytwocouncils
+          runbook: docs/reference/troubleshooting.md#the-cluster-is-split
           summary: The nodes belong to different councils, so no purge or write reaches
             all of them.
         expr: (max by (job) (rookery_council_other_nodes) > 0) * on (job) group_right
@@ -202,7 +202,7 @@ spec:
           severity: critical
       - alert: RookeryWritesRefused
         annotations:
-          runbook: docs/metrics.md#rookerywritesrefused
+          runbook: docs/reference/troubleshooting.md#writes-or-purges-fail
           summary: '{{ $labels.instance }} refuses writes with 503.'
         expr: rookery_writes_refused == 1
         for: 1m
@@ -210,7 +210,7 @@ spec:
           severity: critical
       - alert: RookeryWritesPending
         annotations:
-          runbook: docs/metrics.md#rookerywritespending
+          runbook: docs/reference/troubleshooting.md#writes-or-purges-fail
           summary: '{{ $labels.instance }} has responded to writes before their purge
             was complete, so other nodes may have served old objects.'
         expr: increase(rookery_pending_writes_total[10m]) > 0
@@ -218,7 +218,7 @@ spec:
           severity: warning
       - alert: RookeryOutsideWriter
         annotations:
-          runbook: docs/metrics.md#rookeryoutsidewriter
+          runbook: docs/reference/troubleshooting.md#writes-or-purges-fail
           summary: Something writes to the exclusive bucket {{ $labels.bucket }} without
             the cluster. That can cause loss of data.
         expr: (sum by (job, bucket) (increase(rookery_unseen_changes_total[1h])) > 0)
@@ -227,9 +227,9 @@ spec:
           severity: critical
       - alert: RookeryBucketNotFollowed
         annotations:
-          runbook: docs/metrics.md#rookerybucketnotfollowed
-          summary: The changes of bucket {{ $labels.bucket }} are not followed, so S3
-            confirms each read. /health has the reason.
+          runbook: docs/reference/troubleshooting.md#a-bucket-is-not-followed
+          summary: The changes of bucket {{ $labels.bucket }} are not followed, so each
+            read is revalidated. /health has the reason.
         expr: min by (job, namespace, bucket) (avg_over_time(rookery_bucket_followed[5m])
           and rookery_bucket_followed) < 0.5
         for: 5m
@@ -237,16 +237,16 @@ spec:
           severity: warning
       - alert: RookeryNoLease
         annotations:
-          runbook: docs/metrics.md#rookerynolease
-          summary: '{{ $labels.instance }} has no lease, so each of its hits is confirmed
-            by S3.'
+          runbook: docs/reference/troubleshooting.md#a-node-has-no-lease
+          summary: '{{ $labels.instance }} has no lease, so each of its hits is revalidated
+            at S3.'
         expr: rookery_council_lease_seconds <= 0
         for: 2m
         labels:
           severity: warning
       - alert: RookerySlowNode
         annotations:
-          runbook: docs/metrics.md#rookeryslownode
+          runbook: docs/reference/troubleshooting.md#reads-are-slow
           summary: The node {{ $labels.peer }} is far slower than the others, which pass
             it over.
         expr: group by (job, namespace, peer) (last_over_time(rookery_peer_slow[2m]))
@@ -257,7 +257,7 @@ spec:
           severity: warning
       - alert: RookeryBodiesAborted
         annotations:
-          runbook: docs/metrics.md#rookerybodiesaborted
+          runbook: docs/reference/troubleshooting.md#downloads-are-truncated
           summary: Clients of {{ $labels.instance }} received incomplete answers, because
             the rest of an object could not be read.
         expr: rate(rookery_bodies_aborted_total{reason="source"}[5m]) > 0
@@ -265,7 +265,7 @@ spec:
           severity: warning
       - alert: RookeryTokenKeysOld
         annotations:
-          runbook: docs/metrics.md#rookerytokenkeysold
+          runbook: docs/reference/troubleshooting.md#configuration-secrets-and-certificates
           summary: '{{ $labels.instance }} cannot fetch the keys of {{ $labels.issuer
             }}.'
         expr: time() - rookery_jwks_fetched_timestamp_seconds > 7200
@@ -273,7 +273,7 @@ spec:
           severity: warning
       - alert: RookeryOriginUnhealthy
         annotations:
-          runbook: docs/metrics.md#rookeryoriginunhealthy
+          runbook: docs/reference/troubleshooting.md#s3-fails-or-refuses-the-node
           summary: S3 fails for bucket {{ $labels.bucket }}, replica {{ $labels.replica
             }}; cached objects are still served.
         expr: rookery_origin_healthy == 0
@@ -282,7 +282,7 @@ spec:
           severity: critical
       - alert: RookeryOriginRefusesCredentials
         annotations:
-          runbook: docs/metrics.md#rookeryoriginrefusescredentials
+          runbook: docs/reference/troubleshooting.md#s3-fails-or-refuses-the-node
           summary: S3 refuses the credentials of {{ $labels.instance }} for bucket {{
             $labels.bucket }}, replica {{ $labels.replica }}. /health has the reason.
         expr: sum without (outcome) (rate(rookery_origin_access_total{outcome="bad_credentials"}[3m]))
@@ -292,7 +292,7 @@ spec:
           severity: critical
       - alert: RookeryOriginDeniesAccess
         annotations:
-          runbook: docs/metrics.md#rookeryorigindeniesaccess
+          runbook: docs/reference/troubleshooting.md#s3-fails-or-refuses-the-node
           summary: S3 denies most requests of {{ $labels.instance }} for bucket {{ $labels.bucket
             }}. The node lacks a right, or the objects are missing.
         expr: |-
@@ -305,7 +305,7 @@ spec:
           severity: warning
       - alert: RookerySQSNotPolled
         annotations:
-          runbook: docs/metrics.md#rookerysqsnotpolled
+          runbook: docs/reference/troubleshooting.md#sqs-events-do-not-arrive
           summary: No node reads {{ $labels.queue }}, so changed objects are not purged.
         expr: (min by (job, queue) (rookery_sqs_poll_age_seconds) > 120) * on (job, queue)
           group_right () group by (job, namespace, queue) (rookery_sqs_poll_age_seconds)
@@ -314,7 +314,7 @@ spec:
           severity: critical
       - alert: RookerySQSBehind
         annotations:
-          runbook: docs/metrics.md#rookerysqsbehind
+          runbook: docs/reference/troubleshooting.md#sqs-events-do-not-arrive
           summary: Purges from {{ $labels.queue }} are {{ $value | humanizeDuration }}
             late.
         expr: (sum by (job, queue) (rate(rookery_sqs_message_age_seconds_sum[5m])) / sum
@@ -325,7 +325,7 @@ spec:
           severity: warning
       - alert: RookerySQSUnreadable
         annotations:
-          runbook: docs/metrics.md#rookerysqsunreadable
+          runbook: docs/reference/troubleshooting.md#sqs-events-do-not-arrive
           summary: '{{ $labels.queue }} has unreadable messages, whose objects are not
             purged.'
         expr: (sum by (job, queue) (increase(rookery_sqs_messages_total{outcome="unreadable"}[15m]))
@@ -334,7 +334,7 @@ spec:
           severity: warning
       - alert: RookeryJobsFail
         annotations:
-          runbook: docs/metrics.md#rookeryjobsfail
+          runbook: docs/reference/troubleshooting.md#images-video-redis-events-and-logs
           summary: '{{ $value | humanizePercentage }} of the jobs of the kind {{ $labels.kind
             }} fail.'
         expr: (sum by (job, kind) (rate(rookery_derive_jobs_total{outcome=~"failed|timeout|unsupported"}[10m]))
@@ -345,7 +345,7 @@ spec:
           severity: warning
       - alert: RookeryWorkersBusy
         annotations:
-          runbook: docs/metrics.md#rookeryworkersbusy
+          runbook: docs/reference/troubleshooting.md#images-video-redis-events-and-logs
           summary: '{{ $labels.instance }} refuses jobs, because its workers are busy.'
         expr: rate(rookery_derive_jobs_total{outcome="busy"}[5m]) > 0
         for: 10m
@@ -353,7 +353,7 @@ spec:
           severity: warning
       - alert: RookeryWorkersCrash
         annotations:
-          runbook: docs/metrics.md#rookeryworkerscrash
+          runbook: docs/reference/troubleshooting.md#images-video-redis-events-and-logs
           summary: Workers of {{ $labels.instance }} crash or exceed their memory.
         expr: increase(rookery_derive_worker_ends_total{reason=~"crashed|memory"}[15m])
           > 3
@@ -361,7 +361,7 @@ spec:
           severity: warning
       - alert: RookeryEventsLost
         annotations:
-          runbook: docs/metrics.md#rookeryeventslost
+          runbook: docs/reference/troubleshooting.md#images-video-redis-events-and-logs
           summary: '{{ $labels.instance }} has lost events, so clients that resume there
             get a reset.'
         expr: increase(rookery_events_journal_gaps_total[15m]) > 0
@@ -369,7 +369,7 @@ spec:
           severity: warning
       - alert: RookeryRedisFails
         annotations:
-          runbook: docs/metrics.md#rookeryredisfails
+          runbook: docs/reference/troubleshooting.md#images-video-redis-events-and-logs
           summary: Redis fails for {{ $labels.instance }}, which reads from S3 instead.
         expr: sum by (job, namespace, instance) (rate(rookery_redis_errors_total[5m]))
           > 0
@@ -378,7 +378,7 @@ spec:
           severity: warning
       - alert: RookeryLogLost
         annotations:
-          runbook: docs/metrics.md#rookeryloglost
+          runbook: docs/reference/troubleshooting.md#images-video-redis-events-and-logs
           summary: '{{ $labels.instance }} loses lines of its log or audit log.'
         expr: increase(rookery_log_lost_total[15m]) > 0 or increase(rookery_audit_lost_total[15m])
           > 0
@@ -424,7 +424,7 @@ spec:
         record: rookery:slow_hits:ratio_rate6h
       - alert: RookeryErrorsFast
         annotations:
-          runbook: docs/metrics.md#rookeryerrors
+          runbook: docs/reference/troubleshooting.md#errors-that-clients-get
           summary: '{{ $value | humanizePercentage }} of the answers are errors (5xx).'
         expr: (rookery:errors:ratio_rate1h > 14.4 * 0.001 and rookery:errors:ratio_rate5m
           > 14.4 * 0.001) * on (job) group_right () group by (job, namespace) (last_over_time(rookery_requests_total{bucket!=""}[30m]))
@@ -432,7 +432,7 @@ spec:
           severity: critical
       - alert: RookeryErrors
         annotations:
-          runbook: docs/metrics.md#rookeryerrors
+          runbook: docs/reference/troubleshooting.md#errors-that-clients-get
           summary: '{{ $value | humanizePercentage }} of the answers are errors (5xx).'
         expr: (rookery:errors:ratio_rate6h > 6 * 0.001 and rookery:errors:ratio_rate30m
           > 6 * 0.001) * on (job) group_right () group by (job, namespace) (last_over_time(rookery_requests_total{bucket!=""}[30m]))
@@ -440,7 +440,7 @@ spec:
           severity: warning
       - alert: RookerySlowHitsFast
         annotations:
-          runbook: docs/metrics.md#rookeryslowhits
+          runbook: docs/reference/troubleshooting.md#reads-are-slow
           summary: '{{ $value | humanizePercentage }} of the hits from memory or disk
             wait longer than half a second for their first byte.'
         expr: (rookery:slow_hits:ratio_rate1h > 14.4 * 0.01 and rookery:slow_hits:ratio_rate5m
@@ -449,7 +449,7 @@ spec:
           severity: critical
       - alert: RookerySlowHits
         annotations:
-          runbook: docs/metrics.md#rookeryslowhits
+          runbook: docs/reference/troubleshooting.md#reads-are-slow
           summary: '{{ $value | humanizePercentage }} of the hits from memory or disk
             wait longer than half a second for their first byte.'
         expr: (rookery:slow_hits:ratio_rate6h > 6 * 0.01 and rookery:slow_hits:ratio_rate30m

@@ -6,4 +6,5 @@ buckets:
   - name: public
     anonymous_lists: true
     s3: {bucket: demo-public, endpoint: "http://127.0.0.1:18920", access_key: rookery-demo, secret_key: rookery-demo-secret}
+    cache: {ttl: 1h} # readers may see a change at S3 an hour late
     auth: {enabled: false} # every pod may read the samples

@@ -1,4 +1,4 @@
-# Your cluster. Copy this folder to overlays/NAME, which git ignores, and change the copy:
+# Your cluster. Copy this directory to overlays/NAME, which git ignores, and change the copy:
 #
 #   cp -r deploy/kubernetes/overlays/example deploy/kubernetes/overlays/mine
 #   kubectl apply -k deploy/kubernetes/overlays/mine
@@ -11,7 +11,7 @@ resources: [../../base]
 components: # also ../../components/monitoring, ../../components/ingress, ../../components/autoscaling
   - ../../components/zone-of-machine # from Kubernetes 1.35 on, zone-of-pod does without a ClusterRole
 images:
-  - {name: rookery, newName: registry.example.com/rookery, newTag: "0.10.0"} # each release needs its own tag
+  - {name: rookery, newName: registry.example.com/rookery, newTag: "0.11.0"} # each release needs its own tag
 replicas:
   - {name: rookery, count: 3}
 configMapGenerator:

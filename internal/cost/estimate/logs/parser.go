@@ -10,7 +10,7 @@ var (
 	errBinary  = errors.New("has a zero byte: save the log as UTF-8 text, plain or with gzip")
 	errParquet = errors.New("is a Parquet file: have AWS deliver the log as text or JSON")
 	errBatch   = errors.New("is part of a batch of events: give one event a line, " +
-		"as docs/features/estimate.md#logs shows")
+		"as docs/guide/savings.md#logs shows")
 )
 
 // parser parses the lines of one file. Each line may have another format.

@@ -16,4 +16,13 @@
 //   - The WebP and AVIF encoders ignore the stride. WebP takes straight alpha, and AVIF premultiplied.
 //   - The AVIF module returns an empty picture and no error for a damaged bitstream. Only the missing duration shows
 //     the damage.
+//
+// Other properties of the modules matter too:
+//
+//   - libavif's WebAssembly takes seconds to compile in each process. Without the build tag nodynamic, the binary is
+//     not static.
+//   - The root package of kovidgoyal/imaging can start ImageMagick, so do not import it.
+//   - The scalers of x/image are too slow for photos. TIFFs with separate planes or reversed bits need libvips.
+//   - gen2brain/jpegn is not used, because it accepts damaged files, refuses some valid ones, and takes three times as
+//     long as fastjpeg.
 package codec

@@ -18,6 +18,7 @@ func (t *Task) Encode(img image.Image) (worker.Output, error) {
 	t.steps = nil // they hold the marks' layer
 	if t.Job.ThumbHash {
 		// The library multiplies by alpha itself. It would do so twice for any type but RGBA.
+		// The library needs straight pixels in an image.RGBA. Otherwise it multiplies by alpha twice.
 		return worker.Output{Body: thumbhash.EncodeImage((*image.RGBA)(raster.ToNRGBA(img)))}, nil
 	}
 	body, err := codec.Encode(t.reduce(img), t.encodeOptions())

@@ -39,4 +39,8 @@
 // Besides Limits, a file may have 256 boxes before moov, 4,096 fragments, 1,024 children of a box, 128 tracks, and 100
 // hours in a track. A segment may have 65,536 samples, and need 2,048 reads. Limits.ReadMemory is 130 MB for the worst
 // file within the default limits.
+//
+// # Libraries
+//
+// Of the module Eyevinn/mp4ff, use only the package bits. Damaged files make its parsers panic, loop or exhaust memory.
 package mp4

@@ -11,6 +11,7 @@ audit_log:
 buckets:
   - name: b
     s3: {bucket: o}
+    auth: {enabled: false}
     rate_limits:
       total: {requests_per_second: 400, burst: 800}
       per_address: {requests_per_second: 40, burst: 70}
@@ -24,6 +25,7 @@ server:
 buckets:
   - name: b
     s3: {bucket: o}
+    auth: {enabled: false}
     rate_limits:
       total: {requests_per_second: 400, window: 2m}
       per_address: {requests_per_second: 40, window: 30s}
@@ -31,4 +33,6 @@ buckets:
 ---
 server:
   rate_limit: {enabled: true, global: {requests_per_second: 500}, per_ip: {requests_per_second: 50}}
-buckets: [{name: b, s3: {bucket: o}}]
+buckets: [{name: b, s3: {bucket: o}, auth: {enabled: false}}]
+---
+buckets: [{name: b, s3: {bucket: o, anonymous: true}}]

@@ -13,6 +13,7 @@ import (
 type Reads struct {
 	Headers         []string // of the request, in canonical form
 	Claims, Address bool
+	Issuer          bool // claims.iss
 	Cookies         bool
 	Upload          bool // content_type or content_length
 	Others          bool // any but key and action
@@ -27,7 +28,7 @@ func (r *Reads) Add(p *Program) {
 		r.addHeader(name)
 	}
 	r.Claims, r.Address = r.Claims || p.Reads.Claims, r.Address || p.Reads.Address
-	r.Cookies = r.Cookies || p.Reads.Cookies
+	r.Issuer, r.Cookies = r.Issuer || p.Reads.Issuer, r.Cookies || p.Reads.Cookies
 	r.Upload, r.Others = r.Upload || p.Reads.Upload, r.Others || p.Reads.Others
 }
 
@@ -51,11 +52,10 @@ func readsOf(tree *ast.AST, kind Kind) (r Reads, err error) {
 
 func (r *Reads) addVariable(ident ast.NavigableExpr, kind Kind) (problem string) {
 	name := strings.TrimPrefix(ident.AsIdent(), ".")
-	ofResponse := kind == ResponseCondition || kind == HeaderValue
 	r.Others = r.Others || name != "key" && name != "action"
 	switch name {
 	case "claims":
-		r.Claims = true
+		r.Claims, r.Issuer = true, r.Issuer || fieldName(ident) == "iss"
 	case "address":
 		r.Address = true
 	case "cookies":
@@ -68,7 +68,7 @@ func (r *Reads) addVariable(ident ast.NavigableExpr, kind Kind) (problem string)
 			return "only hooks with deny have " + name
 		}
 	case "status", "object":
-		if !ofResponse {
+		if !kind.isOfResponse() {
 			return "only response hooks have " + name
 		}
 		if name == "object" && fieldName(ident) == "" {
@@ -79,6 +79,8 @@ func (r *Reads) addVariable(ident ast.NavigableExpr, kind Kind) (problem string)
 	}
 	return ""
 }
+
+func (k Kind) isOfResponse() bool { return k == ResponseCondition || k == HeaderValue }
 
 func (r *Reads) addField(name string) (problem string) {
 	switch name = textproto.CanonicalMIMEHeaderKey(name); name {

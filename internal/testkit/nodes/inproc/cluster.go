@@ -34,8 +34,10 @@ type Cluster struct {
 // their warnings and errors.
 func NewCluster(t *testing.T, nodes int) *Cluster {
 	t.Helper()
+	s3 := s3test.Serve(ports.Listen(t)) // some tests close it early
+	t.Cleanup(s3.Close)
 	c := &Cluster{
-		T: t, S3: s3test.Start(t), Nodes: make([]*run.Node, nodes), Gossip: make([]string, nodes), OnChange: func() {},
+		T: t, S3: s3, Nodes: make([]*run.Node, nodes), Gossip: make([]string, nodes), OnChange: func() {},
 		Client: &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}},
 	}
 	for range nodes {

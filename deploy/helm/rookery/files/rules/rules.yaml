@@ -56,22 +56,22 @@ groups:
           (rookery:errors:ratio_rate1h > 14.4 * 0.001 and rookery:errors:ratio_rate5m > 14.4 * 0.001)
           * on (job) group_right () group by (job, namespace) (last_over_time(rookery_requests_total{bucket!=""}[30m]))
         labels: {severity: critical}
-        annotations: {summary: "{{ $value | humanizePercentage }} of the answers are errors (5xx).", runbook: docs/metrics.md#rookeryerrors}
+        annotations: {summary: "{{ $value | humanizePercentage }} of the answers are errors (5xx).", runbook: docs/reference/troubleshooting.md#errors-that-clients-get}
       - alert: RookeryErrors
         expr: >-
           (rookery:errors:ratio_rate6h > 6 * 0.001 and rookery:errors:ratio_rate30m > 6 * 0.001)
           * on (job) group_right () group by (job, namespace) (last_over_time(rookery_requests_total{bucket!=""}[30m]))
         labels: {severity: warning}
-        annotations: {summary: "{{ $value | humanizePercentage }} of the answers are errors (5xx).", runbook: docs/metrics.md#rookeryerrors}
+        annotations: {summary: "{{ $value | humanizePercentage }} of the answers are errors (5xx).", runbook: docs/reference/troubleshooting.md#errors-that-clients-get}
       - alert: RookerySlowHitsFast
         expr: >-
           (rookery:slow_hits:ratio_rate1h > 14.4 * 0.01 and rookery:slow_hits:ratio_rate5m > 14.4 * 0.01)
           * on (job) group_right () group by (job, namespace) (last_over_time(rookery_first_byte_seconds_count[30m]))
         labels: {severity: critical}
-        annotations: {summary: "{{ $value | humanizePercentage }} of the hits from memory or disk wait longer than half a second for their first byte.", runbook: docs/metrics.md#rookeryslowhits}
+        annotations: {summary: "{{ $value | humanizePercentage }} of the hits from memory or disk wait longer than half a second for their first byte.", runbook: docs/reference/troubleshooting.md#reads-are-slow}
       - alert: RookerySlowHits
         expr: >-
           (rookery:slow_hits:ratio_rate6h > 6 * 0.01 and rookery:slow_hits:ratio_rate30m > 6 * 0.01)
           * on (job) group_right () group by (job, namespace) (last_over_time(rookery_first_byte_seconds_count[30m]))
         labels: {severity: warning}
-        annotations: {summary: "{{ $value | humanizePercentage }} of the hits from memory or disk wait longer than half a second for their first byte.", runbook: docs/metrics.md#rookeryslowhits}
+        annotations: {summary: "{{ $value | humanizePercentage }} of the hits from memory or disk wait longer than half a second for their first byte.", runbook: docs/reference/troubleshooting.md#reads-are-slow}
