@@ -57,7 +57,9 @@ const (
 	initThree
 	copyFiles
 	readThree
-	oneMachine
+	startTrial
+	readTrial
+	stopTrial
 )
 
 // growToThree follows the tutorial from its third step on. The first machine has done the first two.
@@ -122,8 +124,7 @@ func TestTutorialAtMinIO(t *testing.T) {
 
 	alone := w.boot(4)
 	alone.write("trial.yaml", blocks(text, "yaml")[1])
-	const members = "node-1  ready\nnode-2  ready\nnode-3  ready\n"
-	testkit.Must(t, alone.follow(strings.Replace(steps[oneMachine], "$ curl", members+"$ curl", 1)))
+	testkit.Must(t, alone.follow(steps[startTrial], steps[readTrial], steps[stopTrial]))
 }
 
 // Without rookery init, an operator removes the comment signs in the package's file.
