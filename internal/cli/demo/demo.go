@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"syscall"
 	"time"
 
 	"rookery/internal/cli/s3demo"
@@ -68,6 +69,11 @@ func Run(ctx context.Context, o Options) (err error) {
 	if err := o.Validate(); err != nil {
 		return err
 	}
+	defer func() {
+		if errors.Is(err, syscall.EADDRINUSE) {
+			err = fmt.Errorf("%w: choose other ports with --port", err)
+		}
+	}()
 	dir := o.Dir
 	if dir == "" {
 		if dir, err = os.MkdirTemp("", "rookery-demo-"); err != nil {

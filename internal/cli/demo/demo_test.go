@@ -190,8 +190,9 @@ func TestAPortInUseIsNamed(t *testing.T) {
 		}
 		err = Run(t.Context(), Options{Nodes: 2, Port: first, Out: io.Discard, Log: io.Discard})
 		l.Close()
-		if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("127.0.0.1:%d", port)) || !strings.Contains(err.Error(), "in use") {
-			t.Errorf("port %d is in use: %v", port, err)
+		if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("127.0.0.1:%d", port)) ||
+			!strings.HasSuffix(err.Error(), "in use: choose other ports with --port") {
+			t.Errorf("port %d is in use: got %v, want an error that names it and --port", port, err)
 		}
 		if !allFree(portsOf(first, 2)) {
 			t.Errorf("port %d was in use: another port of the failed demo is not free", port)

@@ -1,14 +1,12 @@
 package s3demo
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"log"
 	"net"
 	"net/http"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/johannesboyne/gofakes3"
@@ -31,9 +29,6 @@ func Start(address string) (*Server, error) {
 		return nil, err
 	}
 	listener, err := net.Listen("tcp", address)
-	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, fmt.Errorf("the demo's S3 cannot listen on %s: the port is in use", address)
-	}
 	if err != nil {
 		return nil, fmt.Errorf("the demo's S3 cannot listen: %w", err)
 	}
