@@ -87,6 +87,7 @@ func (c *initCmd) Run(p *process) error {
 		file = "FILE"
 	}
 	terminal.Fprintf(p.stdout, "\nOn each machine with the package:\n"+
+		"  # without an IAM role, first set the node's AWS credentials in /etc/rookery/environment\n"+
 		"  sudo install -m 640 -g rookery %s %s\n  sudo systemctl enable --now rookery\n  sudo rookery status\n"+
 		"Without the package:\n  rookery serve --config %[1]s\n", file, packagedConfig)
 	return nil
