@@ -87,7 +87,7 @@
 //
 // The objects' bytes are not stored in Pebble, because in measurements Pebble wrote them twenty times more slowly than
 // segment files, and Pebble's files exceeded the capacity (docs/dev/benchmarks.md, "Settled questions").
-// docs/dev/formats.md has the layout of records and index entries.
+// record.go has the layout of records, and docs/dev/formats.md that of index entries.
 //
 // # Eviction
 //

@@ -41,7 +41,7 @@ var (
 	errBurst     = errors.New("the store sends more events than the cluster can follow")
 	errRemoved   = errors.New("a bucket was deleted, which sends no events for its objects")
 	errNotStream = fmt.Errorf("%w: it has no stream like MinIO's, and no queue is configured for it", ErrRefused)
-	errDenied    = fmt.Errorf("%w: the node lacks the right s3:ListenBucketNotification "+
+	errDenied    = fmt.Errorf("%w: the node lacks the permission s3:ListenBucketNotification "+
 		"(s3:ListenNotification for all buckets)", ErrRefused)
 )
 
