@@ -27,7 +27,8 @@ type ACME struct {
 func (a *ACME) keys() keys {
 	return keys{
 		key("domains", texts(&a.Domains, certifiedName).must(), "[cdn.example.com]",
-			"Up to 100 names, without wildcards, for an [automatic certificate](../features/tls.md#certificates-from-lets-encrypt-acme)"),
+			"Up to 100 names, without wildcards, for an "+
+				"[automatic certificate](../features/tls.md#certificates-from-lets-encrypt-acme)"),
 		key("accept_terms", boolean(&a.AcceptTerms, false).must(), "true",
 			"Must be `true`: you accept the CA's terms"),
 		key("email", text(&a.Email, emailAddress, ""), "ops@example.com", "Your contact address"),

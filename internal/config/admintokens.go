@@ -34,7 +34,8 @@ func (t *AdminToken) keys() keys {
 	token := key("token", secret(&t.Token, inHeader).must(), "${CI_TOKEN}", "The token. Visible ASCII without spaces")
 	return slices.Concat(keys{
 		key("name", text(&t.Name, keyID, "").must(), "ci",
-			"Name of a [limited token](../guide/access.md#tokens-with-limited-permissions), for the audit log and purge history"),
+			"Name of a [limited token](../guide/access.md#tokens-with-limited-permissions), for the audit log and "+
+				"purge history"),
 	}, orFileWith(token, &t.TokenFile, "/secrets/ci-token", t.readFile), keys{
 		key("actions", texts(&t.Actions, adminAction).must(), "[purge, warm]",
 			"Any of `view`, `purge` and `warm`"),

@@ -131,11 +131,11 @@ func (b *Bucket) keys(c *Config) keys {
 		key("plus_is_space", boolean(&b.PlusIsSpace, false), "true",
 			"Read `+` in paths and copy sources as a space, as AWS does"),
 		key("trust_cdn", boolean(&b.TrustCDN, false).shownIf(func() bool { return b.TrustCDN }), "true",
-			"Let [a CDN](../guide/proxies.md#a-cdn-or-another-cache-in-front) store responses to requests with `Authorization`. "+
-				"It includes `trust_public`"),
+			"Let [a CDN](../guide/proxies.md#a-cdn-or-another-cache-in-front) store responses to requests with "+
+				"`Authorization`. It includes `trust_public`"),
 		key("trust_public", boolean(&b.TrustPublic, false).shownIf(func() bool { return b.TrustPublic }), "true",
-			"Let [caches in front](../guide/proxies.md#a-cdn-or-another-cache-in-front) give everybody a private object whose `Cache-Control` says "+
-				"`public`"),
+			"Let [caches in front](../guide/proxies.md#a-cdn-or-another-cache-in-front) give everybody a private "+
+				"object whose `Cache-Control` says `public`"),
 		key("anonymous_lists", boolean(&b.AnonymousLists, false), "true",
 			"Anonymous clients may list a public bucket"),
 		key("anonymous_versions", boolean(&b.AnonymousVersions, false), "true",

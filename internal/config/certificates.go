@@ -33,7 +33,8 @@ func (c *ClientCAs) keys() keys {
 func (c *Certificates) keys() keys {
 	return keys{
 		key("required", boolean(&c.Required, false), "true",
-			"Require a [certificate](../features/tls.md#client-certificates-mutual-tls) in addition to other credentials"),
+			"Require a [certificate](../features/tls.md#client-certificates-mutual-tls) in addition to other "+
+				"credentials"),
 		key("claims", conditions(&c.Claims, 0), "[{claim: ou, operator: contains, value: render}]",
 			"[Conditions](#conditions) on a [certificate's fields](../features/tls.md#claims)"),
 		key("write_claims", orEmpty(conditions(&c.WriteClaims, 0)), `[{path: "/hosts/${cn}/**"}]`,

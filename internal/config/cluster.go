@@ -71,7 +71,8 @@ func (c *Cluster) keys() keys {
 		key("gossip_key", gossipSecret(&c.GossipKey), "${GOSSIP_KEY}",
 			"Shared secret that protects [traffic between nodes](../guide/access.md#between-nodes)"),
 		key("gossip_key_file", text(&c.GossipKeyFile, filePath, ""), "/keys/gossip",
-			"Reads [changeable keys](../guide/access.md#rotate-secrets-and-certificates) from a file instead, one per line"),
+			"Reads [changeable keys](../guide/access.md#rotate-secrets-and-certificates) from a file instead, one per "+
+				"line"),
 		key("label", text(&c.Label, named, ""), "prod",
 			"The cluster's name. Only nodes with the same label can join"),
 	}, c.councilKeys(), keys{

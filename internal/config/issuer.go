@@ -83,7 +83,8 @@ func (i *Issuer) keys() keys {
 		nested("keys", list(&i.Keys, (*TokenKey).keys, i.checkKey)),
 		key("jwks_url", text(&published.URL, jwksURL, "").after(func(*section) { i.JWKS = published }),
 			"https://issuer.example.com/keys",
-			"The issuer's [published keys](../guide/access.md#published-keys-jwks). Needs https, except to 127.0.0.1 and ::1"),
+			"The issuer's [published keys](../guide/access.md#published-keys-jwks). Needs https, except to 127.0.0.1 "+
+				"and ::1"),
 	}, published.keys()...)
 }
 

@@ -51,10 +51,12 @@ func (r *Retry) keys() keys {
 	return keys{
 		key("max_attempts", integer(&r.MaxAttempts, 3, 10), "5",
 			"Total attempts after a 5xx or no response. "+
-				"[Retries](../guide/operations.md#when-s3-fails) are limited to a fifth of the bucket's requests, plus ten"),
+				"[Retries](../guide/operations.md#when-s3-fails) are limited to a fifth of the bucket's requests, "+
+				"plus ten"),
 		key("max_refused_attempts",
 			integer(&r.MaxRefusedAttempts, 12, 12).as("", "`12`, or `max_attempts` if that is set"),
-			"6", "Total attempts up to which a [throttled read](../guide/operations.md#retries-throttling-and-hedged-requests) waits for its turn"),
+			"6", "Total attempts up to which a "+
+				"[throttled read](../guide/operations.md#retries-throttling-and-hedged-requests) waits for its turn"),
 		key("initial_backoff_ms", units(&r.InitialBackoff, time.Millisecond, 100, 1, 60_000), "50",
 			"Longest random wait before the first retry; it then doubles. "+
 				"The node obeys a `Retry-After` of up to 3 s, and forwards a longer one"),

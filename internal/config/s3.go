@@ -94,7 +94,8 @@ func (o *S3) keys() keys {
 		countsBodiesKey(&o.CountsBodies),
 		key("connection_pool_grows", boolean(&o.PoolGrows, true).as("", "false if `connection_pool_size` is set"),
 			"true",
-			"The pool borrows slots up to [its full size](../guide/stores.md#connection-pool), and does not bound writes"),
+			"The pool borrows slots up to [its full size](../guide/stores.md#connection-pool), and does not bound "+
+				"writes"),
 	}
 	replicas := keys{nested("replicas", list(&o.Replicas, (*Replica).keys, (*Replica).check))}
 	return slices.Concat(o.Location.keys(), own, o.Protection.keys(), keys{o.routingKey()}, replicas)

@@ -40,8 +40,8 @@ func (a *S3Access) keys() keys {
 			"s3.example.com",
 			"Hosts for which clients sign"),
 		key("addressing", choice(&a.Addressing, ProbeAddresses, addressings...), "path",
-			"[Where S3 reads the bucket](../features/s3-credentials.md#path-style-and-virtual-hosted-style) at these hosts: "+
-				"in the `path`, or in `both` the path and the host name. With `auto` the node probes S3"),
+			"[Where S3 reads the bucket](../features/s3-credentials.md#path-style-and-virtual-hosted-style) at these "+
+				"hosts: in the `path`, or in `both` the path and the host name. With `auto` the node probes S3"),
 		key("remember", duration(&a.Remember, 10*time.Second, 0, 5*time.Minute), "1m",
 			"TTL of S3's permission for an identical request"),
 		key("trust_304", optionalBoolean(&a.Trust304).as("", "true at AWS, otherwise false"),

@@ -56,7 +56,8 @@ func (c *Sessions) check(s *section, tokens *JWT) {
 // sessionsKey declares a bucket's auth.sessions.
 func (a *BucketAuth) sessionsKey() keySpec {
 	return key("sessions", boolean(&a.Sessions, false).shownIf(func() bool { return a.Sessions }), "true",
-		"Accept the sessions of [tokens](../features/sessions.md) and of [access keys](../features/sessions.md#assumerole-and-credential-vending) that "+
+		"Accept the sessions of [tokens](../features/sessions.md) and of "+
+			"[access keys](../features/sessions.md#assumerole-and-credential-vending) that "+
 			"the bucket accepts. Needs `sessions.keys`")
 }
 
