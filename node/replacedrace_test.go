@@ -3,6 +3,7 @@ package node_test
 import (
 	"context"
 	"net/http"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -52,6 +53,74 @@ func TestOvertakenAnswerCausesNoPurge(t *testing.T) {
 			}
 		}
 	})
+}
+
+// While each request of a slow read is in progress, the object is replaced, purged and cached again.
+func TestAResponseThatIsOvertakenAgainCausesNoPurge(t *testing.T) {
+	for times := 2; times <= 4; times++ {
+		inBubble(t, func(t *testing.T) {
+			var orders atomic.Int64
+			n, s3, state := newHeldNode(t, func(o *node.Options) {
+				o.Purge = func(context.Context, purge.Order, time.Duration) error { orders.Add(1); return nil }
+			})
+			s3.put(numberedVersion(0))
+			s3.hold(true)
+			slow := n.background(head("k"), numberedVersion(times).Object)
+			for i := 1; i <= times; i++ {
+				answer := s3.nextRequest(t)
+				s3.hold(false)
+				s3.put(numberedVersion(i))
+				applyPurge(state, false, objectScope("k"))
+				n.read(t, get("k"), numberedVersion(i).Object)
+				s3.hold(i < times)
+				answer()
+			}
+			slow.end(t, "the slow reader")
+			if synctest.Wait(); orders.Load() != 0 {
+				t.Errorf("overtaken %d times: got %d purges, want none", times, orders.Load())
+			}
+		})
+	}
+}
+
+// While the HEAD that keeps new bytes is in progress, the object is replaced, purged and cached again.
+func TestAnOvertakenHeadAfterThePurgeCausesNoPurge(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		var orders atomic.Int64
+		var state *purge.State
+		complete := make(chan struct{})
+		n, s3, state := newHeldNode(t, func(o *node.Options) {
+			o.Purge = func(context.Context, purge.Order, time.Duration) error {
+				orders.Add(1)
+				applyPurge(state, false, objectScope("k"))
+				<-complete
+				return nil
+			}
+		})
+		s3.put(numberedVersion(1))
+		n.read(t, get("k"), numberedVersion(1).Object)
+		s3.put(numberedVersion(2))
+		first := n.background(withCacheControl(head("k"), wantsNoCache), numberedVersion(2).Object)
+		synctest.Wait()
+		s3.hold(true)
+		close(complete)
+		answerHead := s3.nextRequest(t)
+		s3.hold(false)
+		s3.put(numberedVersion(3))
+		applyPurge(state, false, objectScope("k"))
+		n.read(t, get("k"), numberedVersion(3).Object)
+		answerHead()
+		first.end(t, "the first reader")
+		if synctest.Wait(); orders.Load() != 1 {
+			t.Errorf("got %d purges, want only that of version 1", orders.Load())
+		}
+	})
+}
+
+// numberedVersion returns a version of the object k with its own ETag.
+func numberedVersion(number int) heldObject {
+	v := strconv.Itoa(number)
+	return heldObject{testObject("k", v, 1000), `"` + v + `"`, ""}
 }
 
 // After a restart without a quorum, a node may have applied fewer purges than when it stored a version. That

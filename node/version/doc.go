@@ -15,7 +15,8 @@
 //
 // A reader that arrived before a request was sent can use even a disputed response, because that response was current
 // at some moment of the read. Under a TTL, however, other nodes keep copies of what they read. A fetch therefore
-// repeats a disputed request once before it uses the response.
+// repeats a disputed request once before it uses the response. It repeats the request again only if another version was
+// cached after a purge in the meantime, because the response would purge that version too.
 //
 // # Additional requests to S3
 //

@@ -32,7 +32,7 @@ func (f *fetch) askS3() {
 		}
 		err := f.check(&res, failures)
 		isDecisive := err == nil || validity.IsAbsent(err)
-		if isDecisive && !hasRepeated && f.mustRepeat(res.info) {
+		if isDecisive && f.mustRepeat(res.info, hasRepeated) {
 			hasRepeated, err = true, errRepeat
 		}
 		if err == nil {

@@ -144,11 +144,14 @@ func (f *fetch) alwaysRevalidates() bool {
 	return f.finder.Validity.Freshness(f.key).AlwaysRevalidates()
 }
 
-// mustRepeat reports whether a response is disputed, and the cache will serve the version that it
-// decides. info is nil for a 404 or 403.
-func (f *fetch) mustRepeat(info *object.Info) bool {
-	if f.alwaysRevalidates() {
+// mustRepeat reports whether a later request must decide instead of a response, because the cache will serve the
+// version that it decides. info is nil for a 404 or 403.
+func (f *fetch) mustRepeat(info *object.Info, hasRepeated bool) bool {
+	switch {
+	case f.alwaysRevalidates():
 		return false
+	case hasRepeated:
+		return f.isJustOvertaken(info)
 	}
 	return f.isDisputed(observationOf(info)) || f.isOvertaken(f.cachedInfo(), info)
 }
@@ -157,6 +160,13 @@ func (f *fetch) mustRepeat(info *object.Info) bool {
 func (f *fetch) isOvertaken(cached, info *object.Info) bool {
 	return cached != nil && f.finder.Validity.IsLater(cached.PurgeIndex, f.purgeIndex) &&
 		!observationOf(info).agreesWith(observationOf(cached))
+}
+
+// isJustOvertaken is isOvertaken for a version that was cached while the request was in progress. It leaves out a
+// version from before a restart whose purges the node has not applied again, because that overtakes every request.
+func (f *fetch) isJustOvertaken(info *object.Info) bool {
+	rules, cached := f.finder.Validity, f.cachedInfo()
+	return f.isOvertaken(cached, info) && !rules.IsLater(cached.PurgeIndex, rules.PurgeIndex())
 }
 
 // endCached records S3's response, which is info or err, and ends the cached version if the response differs. It then
@@ -193,6 +203,9 @@ func (f *fetch) keepAfterPurge(got *object.Info) *object.Info {
 	if err == nil {
 		info.PurgeIndex = f.purgeIndex
 	} else if !validity.IsAbsent(err) {
+		return got
+	}
+	if f.isJustOvertaken(info) { // no reader sees this response, so it need not end the cached version
 		return got
 	}
 	f.endCached(info, err) // another fetch may have cached a version after the purge
