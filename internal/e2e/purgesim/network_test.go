@@ -27,22 +27,25 @@ type peers struct {
 type route struct {
 	mu    sync.Mutex
 	nodes []*instance
-	last  int // the version in the last answer of another node
+	last  int            // the version in the last answer of another node
+	sent  history.Moment // when that answer left the node
 }
 
 type routeKey struct{}
 
 // Do asks another node about an object.
 func (p *peers) Do(ctx context.Context, name string, op peerop.Operation) (*object.Result, error) {
-	var requested history.Moment
+	var requested, answered history.Moment
 	sent := p.self.state.PurgeIndex()
 	a, from, err := p.exchange(ctx, p.world.hosts[name], func(i *instance) (*object.Result, error) {
 		requested = p.world.record.Now()
+		defer func() { answered = p.world.record.Now() }()
 		return i.node.Perform(ctx, op)
 	})
 	req, isRead := op.(peerop.Read)
 	if isRead && req.Pin == nil && req.Key.Variant == "" && (err == nil || isNotFound(err)) {
-		p.recordAnswer(ctx, from, history.Transfer{Key: withoutOriginID(req.Key), Version: numberOf(a), Requested: requested})
+		t := history.Transfer{Key: withoutOriginID(req.Key), Version: numberOf(a), Requested: requested}
+		p.recordAnswer(ctx, from, t, answered)
 		p.self.found.answered(req.Key, fmt.Sprintf("after version %d from %s", numberOf(a), from.name), false)
 		if err != nil {
 			p.self.found.receivedAbsence(req.Key)
@@ -86,14 +89,14 @@ func (p *peers) exchange(
 	return a, running, err
 }
 
-// recordAnswer records that another node has answered about an object.
-func (p *peers) recordAnswer(ctx context.Context, from *instance, t history.Transfer) {
+// recordAnswer records that another node has answered about an object. The answer left that node at sent.
+func (p *peers) recordAnswer(ctx context.Context, from *instance, t history.Transfer, sent history.Moment) {
 	t.From, t.To = from.cache, p.self.cache
 	p.world.record.Transfer(t)
 	if r, ok := ctx.Value(routeKey{}).(*route); ok {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.nodes, r.last = append(r.nodes, from), t.Version
+		r.nodes, r.last, r.sent = append(r.nodes, from), t.Version, sent
 	}
 }
 

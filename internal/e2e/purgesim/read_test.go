@@ -1,6 +1,7 @@
 package purgesim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,9 +143,9 @@ func (w *world) open(ctx context.Context, h *host, i *instance, req *object.Read
 	switch {
 	case isCached, h.running() != i: // a process that has ended waits for nothing
 	case r.last == numberOf(a) && (err != nil || a.Source == object.SourcePeer):
-		g.FetchedBy = r.nodes[len(r.nodes)-1].name
+		g.FetchedBy, g.Sent = r.nodes[len(r.nodes)-1].name, cmp.Or(r.sent, g.Answered)
 	default: // the node has discarded the answers of the others
-		g.FetchedBy = i.name
+		g.FetchedBy, g.Sent = i.name, g.Answered
 	}
 	return a, err
 }

@@ -118,6 +118,9 @@ func (r *Recorder) firstAnswer(answers map[fetch][]*Get, c *Change) *Get {
 	}
 	gets := answers[f]
 	i := sort.Search(len(gets), func(i int) bool { return gets[i].Answered > c.At })
+	for i < len(gets) && gets[i].Sent < c.At { // it was already on its way, so an earlier response of S3 caused it
+		i++
+	}
 	if i < len(gets) && gets[i].Invoked < last {
 		return gets[i]
 	}

@@ -106,6 +106,8 @@ type Get struct {
 	Answered Moment
 	// FetchedBy is the node that asked S3 for this answer; "" if it came from a cache.
 	FetchedBy string
+	// Sent is when the answer left FetchedBy. Another node may still delay it, for example for a purge of its own.
+	Sent Moment
 	// Route lists the node that got the request, and the nodes that answered it about the object during this read.
 	Route    []string
 	OriginID uint64 // identifies the S3 bucket

@@ -18,7 +18,7 @@ func (s *story) find(between func(*Change)) {
 	c := &Change{Key: catKey, Node: "a", Cached: 1, Version: 2, At: s.Now()}
 	s.Change(c)
 	between(c)
-	g.Answered, g.Completed = s.Now(), s.Now()
+	g.Sent, g.Answered, g.Completed = s.Now(), s.Now(), s.Now()
 	s.Get(g)
 }
 
@@ -116,6 +116,12 @@ func TestUnseenChanges(t *testing.T) {
 			s.failedOrder()
 			s.find(func(*Change) {})
 			s.read(1)
+		},
+		"an answer that was sent before the change was found": func(s *story) {
+			g := Get{Key: catKey, Version: 2, FetchedBy: "a", Invoked: s.Now(), Sent: s.Now()}
+			s.Change(&Change{Key: catKey, Node: "a", Cached: 1, Version: 2, At: s.Now(), Order: &Order{Ended: 1000}})
+			g.Answered, g.Completed = s.Now(), s.Now()
+			s.Get(g)
 		},
 		"old beside an open purge": func(s *story) {
 			s.find(func(*Change) { s.openPurge(catKey, false) })
