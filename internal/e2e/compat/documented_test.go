@@ -40,8 +40,8 @@ func metricsPage(t *testing.T, source string) string {
 }
 
 var (
-	metricName  = regexp.MustCompile("`(rookery_[a-z0-9_]+)`")
-	labelValues = regexp.MustCompile(`\([^)]*\)`)
+	metricName = regexp.MustCompile("`(rookery_[a-z0-9_]+)`")
+	notLabels  = regexp.MustCompile(`\([^)]*\)|\band | for an .*`) // a label's values, and prose
 )
 
 // metricsOf returns the metrics in the manual's tables, with their labels.
@@ -53,7 +53,7 @@ func metricsOf(text string) map[string][]string {
 			continue
 		}
 		for _, name := range metricName.FindAllStringSubmatch(cells[1], -1) {
-			all[name[1]] = strings.FieldsFunc(labelValues.ReplaceAllString(cells[2], ""), func(r rune) bool { return r == ',' || r == ' ' })
+			all[name[1]] = strings.FieldsFunc(notLabels.ReplaceAllString(cells[2], ""), func(r rune) bool { return r == ',' || r == ' ' })
 		}
 	}
 	return all
