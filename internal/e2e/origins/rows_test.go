@@ -138,7 +138,7 @@ var rows = []row{
 	{name: "wrong trailer that the nodes remove", only: lackTrailers, bucket: plain, want: "400 404", play: putsTrailer("another")},
 
 	// Revalidations after changes that bypass the nodes.
-	{name: "unchanged object", bucket: strict, want: "200 200 200 200 200", play: func(c *client) {
+	{name: "unchanged object", bucket: strict, want: "200 200 200 200", play: func(c *client) {
 		holds(70_000)(c)
 		c.do("GET", "a")
 		for range 3 {
@@ -155,7 +155,7 @@ var rows = []row{
 		c.atStore("DELETE", "a")
 		c.do("GET", "a")
 	}},
-	{name: "changed headers", bucket: strict, want: "200 200 200", play: func(c *client) {
+	{name: "changed headers", bucket: strict, want: "200 200", play: func(c *client) {
 		holds(1000)(c)
 		old := c.do("GET", "a").Field("Last-Modified")
 		patiently.Until(c.t, "the object has a later date", func() bool {

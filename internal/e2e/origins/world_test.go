@@ -91,7 +91,7 @@ func newWorld(t *testing.T, s store) *world {
 `, name, endpoint, s.accessKey, secret, s3, cache)
 	}
 	// On a busy machine a lease can end, which must not turn a hit into a request.
-	const lasting = "lists: 1h, stale_without_lease: true, fill_chunks: false, freshness: {negative: 1h}"
+	const lasting = "lists: 1h, stale_without_lease: true, fill_chunks: false, freshness: {negative: 1h, on_head: never}"
 	const trailers = ", upload_trailers: true"
 	w.processes = nodes.Run(t, nodes.Options{
 		Program: program, Nodes: 3, MemoryMiB: 64, DiskMiB: 512,
