@@ -134,6 +134,8 @@ func (s shards) startNodes(ctx context.Context, shared *setup, name string, star
 		Program: shared.binary, Nodes: 3, Dir: shared.dir, OriginURL: "http://" + shared.origin.Address, Bucket: bucket,
 		MemoryMiB: memoryMiB, DiskMiB: s.data.diskMiB, Cluster: s.cluster,
 		Server: func(int) string { return shared.nodeTLS() },
+		// Ranges would revalidate a large object once a second, and the origin would count that as a miss.
+		NoTTL: true, Cache: "freshness: {default: 1h, on_head: never}",
 	}
 	var processes []*nodes.Process
 	started.stops = append(started.stops, func() error { return nodes.Stop(processes) })
