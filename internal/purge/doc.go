@@ -27,6 +27,12 @@
 // revalidate cached objects and cached 404s with a purge index below the merged mark, and the bucket's cached lists
 // end. A node that was down receives all marks as a snapshot, however long it was down.
 //
+// # Purges that only force a revalidation
+//
+// A hard purge whose id begins with RevalidationID discards no bytes. Like a merged mark, it makes S3 revalidate older
+// objects, but only those in its scopes. The admin API sends such a purge to buckets with the same name at another
+// endpoint. A snapshot stores it as a merged mark of the bucket. Release 0.10.0 applies it as an ordinary hard purge.
+//
 // # Accepted limits
 //
 //   - A data directory of 0.5.0 can hold an outdated claim in the council's register. If the claim's member is gone,

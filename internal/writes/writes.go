@@ -17,6 +17,15 @@
 // A write that sets tags or a lock also commits a soft purge whose id begins with "personal-" (personal.go). It tells
 // every node that the object's headers depend on the client's permissions.
 //
+// If the client gets its response before the purge is complete, the write is pending. The node repeats the purge under
+// the same id every 5 s, also after a restart, until the purge is complete and this node has applied it.
+//
+// # The cost of claims
+//
+// Steady writes cost one entry of the council's log a minute, which renews the claim. If a node is lost while it has a
+// claim, all nodes must revalidate the bucket. That does not happen if the node restarts gracefully with no write
+// pending, or if it finished its last write at least 15 s before it failed.
+//
 // # Writes without a lease
 //
 // Package config/reliance decides whether a write needs a lease. If the write needs none, a node without a lease
@@ -42,6 +51,17 @@
 //
 // If the origin of an exclusive bucket rejects a write with 412, 409, NoSuchKey or NoSuchUpload, the node invalidates
 // the object. It does not with auth.s3, where anybody could provoke these errors.
+//
+// # Accepted limits
+//
+// Despite these limits, reads of keys without a TTL always get the bytes that S3 has.
+//
+//   - If an upload stores the same bytes again within the same second, other nodes can keep the former metadata until
+//     the upload's purge is complete.
+//   - A node cannot cancel a request that S3 has received, so a late write can replace a newer one.
+//   - A node notices that a client has abandoned a write only when the connection closes, and a proxy can hide that.
+//     The limit of 2 s (stalls.go) covers only the wait for the disk, not the wait for a leader or for a connection to
+//     S3.
 package writes
 
 import (

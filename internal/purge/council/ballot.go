@@ -9,7 +9,7 @@ import (
 )
 
 // This file implements single-decree Paxos (Lamport, "Paxos Made Simple", 2001), which the nodes use to choose the
-// founder of a council. docs/dev/purge.md has the proof.
+// founder of a council. The package's comment has the proof.
 
 // ballot identifies one attempt of one node to choose a founder.
 type ballot struct {

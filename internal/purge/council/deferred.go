@@ -17,8 +17,15 @@ const maxDeferredBytes = 4 << 20
 
 // deferringDisk is a Disk that can also write in the background. A node that never votes stores its log entries in the
 // background, so that its disk delays no purge. Writes reach the disk in order, so a crash loses only the end of the
-// log, which the leader sends again. docs/dev/purge.md has the proof. Scan does not return the entries that are still
-// waiting to be written.
+// log, which the leader sends again. Scan does not return the entries that are still waiting to be written.
+//
+// Entries reach the disk before any later term, vote or snapshot, so the log on the disk is a prefix of the one in
+// memory.
+//
+// No commit depends on a lost entry. A member syncs its whole log with an entry that gives it a vote, and syncs every
+// entry while it has a vote. A leader that has just appended that promotion may count the member for an earlier entry.
+// But a candidate that lacks the earlier entry also lacks the promotion. It needs a majority of the former voters, and
+// one of them has synced the entry. docs/dev/purge.md shows that purges stay correct too.
 type deferringDisk struct {
 	Disk
 	added   chan struct{} // wakes the method run when entries are queued; buffered for one value

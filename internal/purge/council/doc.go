@@ -23,6 +23,24 @@
 // until it can no longer hold a lease, whereas a failed member stays in the report. No purge is complete while a
 // running node belongs to another council.
 //
+// # Waiting for a purge
+//
+// Each member sends the leader its applied index whenever that index rises (confirmations.go). The leader holds its
+// response to a purge for up to 50 ms to collect these confirmations. While one is missing, the node that waits for the
+// purge asks the leader four times a second (tracker.go). Each response says how long to wait for each member, and the
+// node keeps the earliest end that it has been given for that member.
+//
+// If the leader fails, the waiting node asks each member itself. If no leader has told it how long to wait, it waits
+// 1.1 times the longest lease for every member.
+//
+// A stopping node releases its lease, so that purges need not wait for it (release.go). If it cannot tell the leader
+// within a second, it stops anyway, and purges wait for it as for a failed node.
+//
+// A new leader may lack recent horizons (horizon.go), so that the claims of writing members look overdue. In its first
+// half lease, it therefore delays the tick instead of committing a merged mark, unless a member's lease is about to end
+// (lostwriters.go). The writers normally send new horizons within a second. So elections and rolling restarts cause no
+// merged mark, and no lease ends because of the delay.
+//
 // # Members
 //
 // Gossip finds the running nodes and their addresses, and the log decides which of them are members. DNS does not
@@ -42,6 +60,72 @@
 //   - With cluster.recover_after, the nodes replace a council that has lost its quorum, and two councils merge.
 //   - If a node's disk fails, or takes more than 4 s for a write, the node takes no part in the council and has no
 //     lease until the disk has recovered.
+//
+// # Slow disks
+//
+// Every purge waits for each member that has a lease, so the leader refuses leases to a member that lags (lag.go). It
+// measures the time from a tick's commit to the member's confirmation, less three round trips. A time above 0.5 s is
+// added to the member's debt, up to 2.5 s at once and 3 s in all. Any other confirmation pays back 0.5 s. A member lags
+// from when its debt exceeds 2.5 s until the debt is zero.
+//
+// Each node measures its own disk in the same way (ownlag.go). Its lease request says whether its disk lags or an
+// earlier leader has refused it a lease, so a new leader need not measure again. A leader whose own disk lags refuses
+// no lease, and hands over to a faster voter.
+//
+// A member that never votes (cluster.voter: false) acknowledges and applies entries before its disk has them
+// (deferred.go). It still waits for the disk in these cases:
+//
+//   - It still has a vote, or an entry gives it one.
+//   - Its last write has failed, or 4 MiB are queued.
+//   - It stores a new term, or entries that replace others.
+//
+// A voter syncs twice before it grants its vote. To allow for slow disks, a candidate waits four times as long in its
+// second election as in its first, and eight times as long in later ones (campaign.go). It gives the same time to a
+// candidate that it has voted for.
+//
+// # Choosing a founder
+//
+// The founder is the node that bootstraps the Raft group. Without cluster.founder, and with a cluster.expect of 2 or
+// more, a node founds a council only after single-decree Paxos has chosen its Raft id (ballot.go). The quorum is
+// cluster.expect nodes, the proposer included. Gossip decides only which node proposes, and when (election.go). Gossip
+// cannot choose the founder, because two nodes may each list enough other nodes without listing each other.
+//
+// There is at most one council while cluster.expect is above half of the nodes. A node that has lost its disk counts as
+// one more node here. The proof has three steps:
+//
+//  1. Any two quorums share a node. Each node syncs its vote before it responds, and a proposer syncs its own vote
+//     first, so no ballot is used twice.
+//  2. Let ballot b choose founder F, and let c be the lowest later ballot that proposes another founder. A node of both
+//     quorums accepted b before it promised c, or it would have refused b. So the highest accepted ballot that c's
+//     proposer saw is b, or lies between b and c. That ballot proposed F, and c repeats its proposal: a contradiction.
+//  3. Only F founds. It stores the council's id first, and a disk with a council founds no other. A node with a council
+//     gives no vote, which only removes quorums.
+//
+// A node with cluster.founder gives no vote. A cluster must be able to start although only some nodes have that
+// setting, so the default founder, whose name ends in "-0", counts such a node as agreeing. No other proposer does.
+// Step 1 still holds: another proposer's quorum has only voting nodes, and two quorums of the default founder share the
+// default founder itself.
+//
+// # Recovering from a lost quorum
+//
+// With cluster.recover_after, the same Paxos chooses the next council's founder (recovery.go). A node votes only after
+// it has given up on its council. The vote is deleted with the council's log, so each lost council gets a fresh ballot.
+// If the chosen node founds nothing for another recover_after, a proposer may replace it. docs/dev/purge.md shows that
+// purges stay correct while no partition or pause lasts for recover_after.
+//
+// A majority in cluster.expect does not replace that assumption. The recovery's quorum counts all n nodes that may
+// vote, while Raft's quorum q counts only the voters, and so is at most 3. The two quorums must intersect, which needs
+// expect > n - q. With seven nodes and expect: 4, three voters can keep the old council while the other four nodes
+// found a new one. The bound assumes that n and q do not change during the partition.
+//
+// After a longer partition there may be two councils, which then merge (invitation.go). Each leader invites the other
+// council's nodes. A node accepts an invitation from its council's successor, or else from a council with a lower id.
+// If its own council is lost, it accepts any invitation. The node then takes these steps:
+//
+//  1. It ends its lease, and waits 1.1 times the longest lease. Meanwhile it announces the old council, so that no
+//     purge completes.
+//  2. It queues a soft purge of everything, because the other council has missed purges.
+//  3. It joins the other council. It never returns to the old one, because its votes there are deleted.
 //
 // # What to know about hashicorp/raft
 //

@@ -12,7 +12,20 @@ import (
 )
 
 // This file lets a leader tell later leaders which members hold no lease. Otherwise the first purges after each
-// election would wait for all members that have left. docs/dev/purge.md has the proof.
+// election would wait for all members that have left.
+//
+// The proof in docs/dev/purge.md relies on this: if tick t lists member X, then from that moment X has no lease with a
+// tick up to t. There are three reasons:
+//
+//   - When the leader made the list, its wait for X had ended. So every lease of X that this leader or an earlier one
+//     had granted, or had been asked for, had ended or was released.
+//   - One goroutine proposes all ticks for leases, one after the other. It takes the waiting requests, and then makes
+//     the list. So a request that the list does not reflect gets a tick after t.
+//   - The list names the leader's term, and is void in an entry of another term. So no other leader was in office
+//     between the list and t.
+//
+// A later leader uses only the list of the tick just before one of its own. All ticks of earlier terms are at or below
+// that one. If that tick has no list, or is part of a snapshot, the full wait applies.
 
 // memberSum is a hash of a member's raft id. The log entries that list members without a lease (ticks) store these
 // hashes instead of the ids.

@@ -10,6 +10,17 @@ import (
 	"rookery/internal/purge"
 )
 
+// A stopping node releases its lease with a message to the leader. The message has two random ids: that of the node's
+// process, which lease requests carry too, and that of the leadership (the leader's period in office). The leader then
+// leaves two kinds of leases out of a purge's wait. The proof in docs/dev/purge.md relies on both having ended:
+//
+//   - The leases of the process that the message names. That process revoked its lease before it sent the message, and
+//     accepts no later grant. A restarted node has another process id, so its leases still count, however late the
+//     message arrives.
+//   - The member's leases from earlier leaders. The message has the id of this leadership, so the process still ran
+//     after the election. Only one process at a time uses a member's disk. So the member's earlier processes have
+//     ended, and its later ones started after the election, and have no tick of an earlier term.
+
 // ownLease is this node's lease. Once the node has released the lease, no grant from a leader restores it.
 type ownLease struct {
 	state     *purge.State
@@ -78,10 +89,7 @@ func (c *Council) Release(ctx context.Context) error {
 	return nil
 }
 
-// reportRelease tells the leader that this process holds no lease. The message includes the id of the current
-// leadership, which proves that this process was still running after the leader's election. Any later process of this
-// member therefore starts after the election. So the leader can conclude that no process of this member holds a lease
-// from an earlier leader.
+// reportRelease tells the leader that this process holds no lease.
 func (s *replica) reportRelease(ctx context.Context) error {
 	st, err := s.fetchStanding(ctx)
 	if err != nil {

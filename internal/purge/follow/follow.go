@@ -12,6 +12,27 @@
 // A node that sees a change without an event, or an unreadable event, reports it with its next request (missed.go).
 // Package run/sample looks for such changes.
 //
+// # Verdicts
+//
+// A subscription reports its progress at each of MinIO's pings, which come once a second, or after a poll of SQS that
+// was not full. A verdict expires 8 s after the time up to which events are committed. A node counts the remaining time
+// from when it sent its request, so the nodes need no common clock.
+//
+// # Fallbacks
+//
+// A bucket falls back, and does not use its lifetimes, after a missed or unreadable event. The nodes and the leader
+// exchange the age of that event, so the fallback outlasts a change of the leader. Each node also keeps the time on its
+// disk, so the fallback outlasts a restart of all nodes.
+//
+// The full reason for a fallback can contain addresses and a store's own words, so it goes only to the log. /health
+// shows Status.Summary, which has fixed words.
+//
+// # MinIO's stream
+//
+// The event of a write through the cluster waits 50 ms, so that the write's own purge comes first. The event's
+// userAgent shows that a node has sent the write. Writes with auth.s3 keep the client's User-Agent, so in a bucket that
+// takes them all events wait.
+//
 // MinIO's buffer for a listener holds as many events as MinIO admits requests, such as 337 with 1 GiB of memory.
 package follow
 
