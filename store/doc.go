@@ -74,6 +74,19 @@
 // After a failed write the store reopens the index. If the disk still refuses writes, the store opens the index
 // read-only, and changes to infos stay queued.
 //
+// # The index
+//
+// A write to the index does not wait for a sync. Instead the index stores its tail, the position up to which the
+// segments are indexed, and after a crash the store indexes the records after the tail again. segmentids.go explains
+// how the tail and the segments' ids depend on each other. An entry whose record was evicted or never reached the disk
+// is a miss.
+//
+// If the write of a group fails, the tail moves past all of the group's records, so that recovery indexes none of them.
+// If a crash loses the renewal of an info, the info looks older than it is.
+//
+// A small object gets a joint entry, one index entry for its info and its only chunk, if both are written together
+// (joint.go). A new joint entry replaces the old one, and so removes the previous version's chunk from the index.
+//
 // # Locks, in the order in which they are taken
 //
 //	reclaimer.mu      held while a segment is reclaimed or the index is reopened
@@ -95,6 +108,8 @@
 // eviction reads the victim twice in large pieces, and uses the index only for the records that it copies. Reserves
 // (space that is set aside for certain objects) keep no state on the disk. They are still enforced from the first write
 // after a start, because the store counts a victim's reserved bytes before it evicts the victim.
+//
+// A segment's id does not show its age, so after a start the files' modification times give the order of eviction.
 //
 // The hot set's admission filter maximises the number of hits and not the bytes served, because large objects are cheap
 // to send from the disk.

@@ -42,6 +42,21 @@
 //	client: batch{request...}
 //	server: hit{head, bytes} | hit{} for each request
 //
+// # Bytes outside of TLS
+//
+// The owner sends an ordinary data frame in TLS if it has only a small buffer, or if less than 16 KiB of the body
+// remain. If no bulk buffer is free, a sealed or unchecked frame carries only 64 KiB (dataframes.go).
+//
+// Each kind of frame has its own way to find damage:
+//
+//   - If a sealed frame has a wrong tag, the client closes the connection, and another node continues the body. The
+//     owner seals a frame only when it sends it, so a frame that is dropped for an error uses no nonce (send.go).
+//   - If a block is wrong, the client reads from another node, and accepts no blocks for a minute. The owner must then
+//     verify the bytes itself, and so finds the damage (blocks.go).
+//   - After unchecked frames, the owner checks its files again before it sends the end frame. If a file has changed,
+//     the owner sends an error, and no other node continues the body. If the owner fails before this check, the bytes
+//     that it has sent count as right.
+//
 // # Slow and failed nodes
 //
 //   - A client waits for an owner that sends keep-alives, because another owner would only ask S3 again.

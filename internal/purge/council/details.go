@@ -8,7 +8,8 @@ import (
 )
 
 // The details of a purge (purge.Details, such as its cause) are stored in raft.Log.Extensions, so that they are
-// committed together with the purge and the layout of the log entry's data does not change.
+// committed together with the purge and the layout of the log entry's data does not change. If they had a log entry of
+// their own, a snapshot or a change of the leader could part them from their purge, and nodes would then disagree.
 //
 // The encoding begins with the byte detailsFormat. Then comes one item for each scope (set of purged objects) that has
 // details. An item is the scope's position among all scopes of the log entry, followed by the details.
