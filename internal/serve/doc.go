@@ -45,6 +45,12 @@
 // object.IsOfObject refuses SeaweedFS's internal files for versions and parts. Listings can still show the ids in these
 // files, except those of hidden names.
 //
+// # Truncated downloads
+//
+// If an overwrite truncates a download, the node tells all nodes before it aborts the connection, so that they can
+// refuse a range that would resume the download (resume.go). It tells them again if a client behind a proxy starts over
+// at byte 0.
+//
 // # Private responses
 //
 // An object's own "public" counts only with trust_public or trust_cdn. A response-cache-control in the URL never makes

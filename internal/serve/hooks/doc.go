@@ -2,6 +2,9 @@
 // redirect or refuse; the bucket's access rules then decide about the final name. Response hooks change header fields.
 // It grants nothing, and never sees a body.
 //
+// Hooks are written in CEL (package expr). CEL has no unbounded loops and no side effects, so an expression's cost is
+// known when the configuration is loaded.
+//
 // # Uploads
 //
 // A hook that reads content_type or content_length is a candidate only for requests that store content:
