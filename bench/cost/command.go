@@ -8,6 +8,13 @@
 //
 // The web site's day runs as fast as possible, with twelve clients and evenly spaced reads and changes. Without the
 // cluster, each read counts as one GET.
+//
+// # Bars
+//
+// rookery savings must match S3's own count of requests exactly, and its bytes within 1 %. In the web site's day, the
+// cluster must save a share of the bill, and few reads may get a replaced version: web.go has both bars.
+//
+// `make bench-cost` takes 20 CPU minutes.
 package cost
 
 import (

@@ -1,5 +1,12 @@
 // Package events measures what idle streams of events cost a node in memory, and how long an event takes to reach its
-// clients. docs/dev/benchmarks.md has the method.
+// clients.
+//
+// The benchmark has two parts, which -only selects:
+//
+//   - "memory": 5,000 streams are idle for 70 s. Each may cost 32 KiB. Resident memory counts, but socket buffers do
+//     not.
+//   - "delay": 1,000 streams on three nodes receive the events of 100 PUTs a second. Each event must arrive once, with
+//     a p99 of 100 ms from the write's response.
 package events
 
 import (

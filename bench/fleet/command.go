@@ -22,6 +22,19 @@
 //   - "unchanged list": a round is 10 lists of the same 1,000 uncached objects. The bar with 48 nodes: 0.3 MB between
 //     the nodes for each list.
 //
+// The part takes 6 minutes. With -exclusive, writes go to an exclusive bucket. Its times do not predict a real cluster,
+// because the nodes share their cores, S3 responds at once, and the disks are a tmpfs.
+//
+// These figures are from a virtual machine with two processors. The last column is not measured: it extrapolates the
+// cost per other node from the cluster of 48.
+//
+//	figure                                3 nodes   12   48  1,000, calculated
+//	idle leader, % of a core                  1.3  2.9  5.8                120
+//	messages for one PUT                      4.7   22   87              1,800
+//	messages for each of 32 PUTs at once      2.9  5.1   17                350
+//
+// A new listing of 1,000 keys costs 116 KB for each other node, and an unchanged one 0.65 KB.
+//
 // # The part fanout
 //
 // Each row has a new cluster, and each node has a network namespace and one local client, which checks every byte and

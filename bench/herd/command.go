@@ -5,6 +5,9 @@
 //
 // The nodes are processes of their own. This process is the origin and the clients. Each run has a new
 // cold object. The runs alternate between without and with slow readers.
+//
+// By default, 5,000 GETs go through three nodes, each for 4 MiB of an immutable object of 100 MiB. S3 must not get two
+// requests without If-Match for the same bytes. A node with a cache.memory of 512 MiB may use 768 MiB.
 package herd
 
 import (

@@ -14,6 +14,8 @@
 //     rounds, each with 2,000 requests from 8 clients.
 //   - "saturated" times 500 hits of 4 KiB a second, while two clients per processor request new variants. Such rounds
 //     alternate with idle ones, and the figure is their median p99.
+//
+// rows.go has the bars for CPU time, PSNR and file size. `make bench-images` needs Linux, a C compiler and pkg-config.
 package images
 
 import (

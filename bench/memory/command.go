@@ -5,6 +5,8 @@
 // The nodes are processes of their own, so that the origin and the clients, which are this process, do
 // not count. Every byte is checked. A run also fails if the clients were not served at their rate,
 // because an idle node needs no memory, or if bytes were fetched again although the disks had room.
+//
+// By default, 200 clients read at 1 MiB/s from a node with 256 MiB of cache, which may use 384 MiB.
 package memory
 
 import (

@@ -6,6 +6,9 @@
 // byte. Each round reads a new object in every way; the results are medians. One of the ways goes
 // through relays, which only copy bytes over as many connections as the cluster uses. No cluster can
 // be faster than they are if the origin, the client and the nodes share their processors.
+//
+// By default, the client reads 1 GiB in parts of 8 MiB, 16 at a time, through three nodes. The origin may get 144
+// requests and send 1.02 times the object's bytes. The read may take 1.1 times as long as directly from the origin.
 package parts
 
 import (

@@ -8,7 +8,24 @@
 // The simulated policies count only the bodies of objects. Every request counts, also the first one for an
 // object.
 //
-// Further tables have data sets that are larger than the disk and are read in epochs. Their bars are fixed.
+// The benchmark tests the two tiers in 18 combinations.
+//
+// # Loops
+//
+// With "-only epochs", one reader loops over a data set that is larger than the disk, in objects of 4 MiB. Several
+// readers at once would save less. The bars are fixed shares of the bytes, and 10 points less for the requests
+// (epochs.go).
+//
+// For these figures, the disk has 512 MiB and holds 432 MiB of objects. The data set's size is a multiple of those 432
+// MiB. The table shows what the cache saves in the fourth epoch, or in the third for the last two rows.
+//
+//	data set                                    bytes saved, %  requests saved, %  possible, %
+//	1.1 times, in the same order                          85.8               83.1           91
+//	1.5 times, in the same order                          62.5               61.7           67
+//	2 times, in the same order                            46.9               45.8           50
+//	1.5 times, shuffled                                   60.2               57.4           67
+//	one object of 1.3 times                               69.8                  -           77
+//	1.5 times, after four epochs of other data            62.5               61.1           67
 //
 // # A large node
 //

@@ -9,6 +9,8 @@
 //
 // The 95th percentile with latency may be 0.8 times that with priority for large objects over slow links, and 1.2
 // times in the other rows, where the node has nothing to gain.
+//
+// A row reads 100 objects with each routing. The large objects have 20 MiB. `make bench-routing` takes 3 minutes.
 package routing
 
 import (

@@ -7,6 +7,9 @@
 // closed. The rounds of the normal client alternate between with and without them.
 //
 // Before these rounds, thousands of slow readers ask for one cold object at once. Each must soon have its first byte.
+//
+// By default, each of 5,000 slow readers must have its first byte within 5 s. The normal client then reads hits of 4
+// KiB, and 2,500 slow clients may at most double its p99.
 package slow
 
 import (

@@ -9,6 +9,37 @@
 //
 // The bars guard against regressions. docs/dev/benchmarks.md says how they are chosen.
 //
+// # Method
+//
+// Other work on the machine affects the requests per CPU second far less than the requests per second. After one
+// warm-up round, the servers take turns in rounds of one second, in changing order. A server's CPU time is the sum over
+// all its processes or nodes.
+//
+// 32 clients with persistent connections send each request after the previous response. They check every status and
+// length, and every byte of one response in 64. A row of hits fails if Rookery or nginx misses more than once in 1,000
+// responses.
+//
+// The rivals have these configurations:
+//
+//   - nginx has proxy_cache, sendfile and one worker. tcp_nopush is off, because responses of 64 KiB would otherwise
+//     take 40 ms on loopback.
+//   - Varnish has one thread pool and 4 GiB of memory. It ignores Authorization, because it would otherwise pass signed
+//     requests on.
+//   - Traffic Server has one network thread. It bypasses the page cache, so it gets a RAM cache of 3 GiB that admits an
+//     object at its first hit.
+//
+// # Other servers and other measurements
+//
+// -against compares this build with another one. The builds alternate, and each bar becomes 0.97. "-rounds 61 -for
+// 150ms" gives the steadiest medians, but the rows "hop*" need rounds of a second. With -against, the rows "shards*",
+// "hooks", "session" and "policy" run only if -only names them.
+//
+// -beside adds a server that you have started. Point that server at the address of -origin, and pin it with
+// "taskset -c 0".
+//
+// -memory and -start measure the memory and the start of a single node. On Linux a node releases its program's pages
+// after the start, but a container's memory usage may still include them as page cache.
+//
 // # Loads
 //
 // Small responses run before large ones, which scatter the kernel's socket buffers. For the first five rows, each
@@ -39,6 +70,8 @@
 //   - "policy": as "session", but from AssumeRole, with a policy of ten statements of which only the last matches.
 //   - "1m", "1m-one": 32 objects of 1 MiB in the page cache, different ones in each round; or a single one.
 //   - "16m": as "1m", with four objects of 16 MiB.
+//   - "2k-evict": 1,500 new objects of 2 KiB a second, on a fixed schedule, with a full disk of 512 MiB. A round of 5 s
+//     has about one eviction. The bar is 1.5 times the previous release's median p99.
 //   - "cold-signed": objects of 2 KiB, each read once. Rookery alone signs its requests to S3.
 //   - "cold-far": as "cold-signed", from an origin with TLS that answers after 20 ms, beside the previous release.
 //   - "list": uncached pages of 1,000 names, beside the previous release.
@@ -70,9 +103,21 @@
 //   - "confirmed-hop", "cold-hop": through one of three nodes, so that two of three reads pass another node. One nginx
 //     relays in clear from another. -profiles covers only the node to which the clients connect.
 //
+// Each row has a bar over 0.10.0, and some have another over nginx (originrows.go). A row must meet all its bars. The
+// origin responds at once, except in the rows "*-distant", which show the cost of timers and of many waiting requests.
+//
+// A row also fails unless the origin gets one request for each response, within 1 %. This build revalidates with a
+// HEAD, and 0.10.0 with a conditional GET. The origin counts both alike, and sends no body for either.
+//
+// The benchmark builds 0.10.0 as bin/rookery-0.10.0, unless that file exists. Put the published program there to
+// compare two optimised builds.
+//
 // # Other operations
 //
-// These rows run only if -only names them, or "wide" for all. docs/dev/benchmarks.md has their figures.
+// These rows run only if -only names them, or "wide" for all. `make bench-wide` runs them in five rounds of 400 ms,
+// which takes about three minutes. Only "list-1000" and "delete-1000" have bars (wide.go). The single node has 100 idle
+// buckets besides those in use, so that a cost for each bucket shows. A suffix such as "-10" counts keys, and "-1k"
+// means 1 KiB.
 //
 //   - "head", "head-large", "404": HEADs of 64 cached objects of 4 KiB, or two of 64 MiB; GETs of eight missing ones.
 //   - "jwt", "jwt-large": eight objects of 4 KiB or 1 MiB. Each client has a token with HS256 and a pod's claims.
@@ -84,10 +129,52 @@
 //   - "warm-2k", "warm-1m": prewarming of 2,000 or 64 new objects, 32 at a time. The latency is that of a whole task.
 //   - "purge-1", "purge-10000": one purge of one new key, or ten of 1,000. The purges run one after the other.
 //
+// # Figures of the other operations
+//
+// The figures are requests per CPU second on an AMD EPYC with two processors on a busy host, with rounds of 300 ms.
+// Neither build had profile-guided optimisation. A ratio is the median of the rounds' own ratios, so it can differ from
+// the quotient of two cells.
+//
+// In these rows, both servers respond from their caches. nginx does not check tokens.
+//
+//	row            Rookery   nginx  over nginx  over 0.10.0
+//	head            23,000  32,000        0.98         0.95
+//	head-large      18,000  36,000        0.46         1.07
+//	404             23,000  29,000        0.86         1.38
+//	jwt             23,000  21,000        1.01         0.94
+//	jwt-many         5,100  18,000        0.29         0.97
+//	jwt-large        2,500   2,700        0.98         1.01
+//	list-hit-10     20,000  21,000        0.95         0.96
+//	list-hit-1000    4,000   7,300        0.55         0.95
+//
+// If the cached listings fit into the node's memory only in compressed form, a page of 1,000 keys takes about three
+// times the CPU time.
+//
+// In the next rows, each request reaches the origin, and the node has no TTL. nginx is a plain proxy that parses no
+// body and stores nothing, so its figure is a ceiling. A node checks each listed key's prefix, and takes all steps of a
+// write (docs/dev/architecture.md, "Writes").
+//
+//	row          Rookery   nginx  over nginx  over 0.10.0
+//	list-10        3,000  19,000        0.17         1.53
+//	list-1000        810   3,600        0.22         3.44
+//	put-1k           660  11,000        0.06         1.07
+//	put-256k         520   3,200        0.16         1.14
+//	delete-1         640  17,000        0.04         1.15
+//	delete-1000       39   2,900        0.01         1.39
+//
+// The last rows count objects and keys instead of requests. nginx is warmed by a GET of each object, and has no purges.
+//
+//	row          Rookery  nginx  ratio
+//	warm-2k        3,300  4,500   0.73
+//	warm-1m          240    290   0.79
+//	purge-1          960      -      -
+//	purge-10000  120,000      -      -
+//
 // # Limits of a large node
 //
 //   - "fill" writes 2 GiB to a store that is configured for 1 TiB and 32 processors. The busiest writer's CPU time
 //     gives a ceiling for the rate, because it leaves out locks, the device and evictions.
+//     The row mostly measures the kernel's cost of new pages.
 //   - "victim" measures the CPU time of a write that evicts one of 16,384 tiny segments in memory.
 //
 // # Reads from the disk
@@ -104,6 +191,9 @@
 // "TMPDIR" on a loop device and use "blockdev --setra".
 //
 // # Cold reads
+//
+// One client reads new objects directly from the simulated S3, and through nodes that share one processor. The rivals
+// are left out, because they need further modules or settings to cache parts of objects.
 //
 // A round of "cold-range" reads ten random ranges of 64 KiB from new objects of 64 MiB; each must cost one request.
 // "cold-get" and "cold-get-hop" read 192 MiB through one node and through three, for at most three rounds.

@@ -6,6 +6,8 @@
 // The nodes are processes of their own, and new for each trace. This process is S3 and the client, and checks
 // every byte.
 //
+// The cluster has three nodes with 512 MiB each.
+//
 // A trace gets the lakehouse replay if its name begins with duckdb-, lance- or delta-.
 //
 // # Bars

@@ -5,6 +5,9 @@
 //
 // The node and nginx are processes of their own. The clients and the S3 that receives the uploads are this
 // process. Every upload is checked by its checksum.
+//
+// By default, 200 clients upload 64 MiB each at once. A small upload is a PUT of 1 KiB, and may take 2.5 times as long
+// through three nodes as through one.
 package uploads
 
 import (

@@ -34,4 +34,7 @@
 //   - "client": hits at a single node. The link is between the client and the node.
 //
 // Nodes stop sending small reads in batches while their link loses packets, which the row "small" checks.
+//
+// Loopback hides a TCP window that is too small, which is why this benchmark emulates links. Their bandwidth is
+// unlimited.
 package wire

@@ -4,7 +4,21 @@
 //
 // It uses no sockets. The real code of ring, cluster and memberlist runs over a network in memory, with a fake
 // clock (testing/synctest). The package therefore has only tests. Every test run simulates a small cluster; `make
-// bench-scale` prints the tables of docs/dev/benchmarks.md, "Many nodes".
+// bench-scale` prints the figures below.
 //
 // Only three or four nodes are ready, because the number of owners does not affect gossip.
+//
+// # Figures
+//
+// `make bench-scale` simulates 4,000,000 keys, and a lossless network with 0.5 ms of delay. On two processors, 1,000
+// nodes take 12 minutes and 7 GB; SIZES=10,100 leaves them out.
+//
+//	figure                                                  10 nodes   100  1,000
+//	keys of the fullest node, over the average                  1.14  1.28   1.52
+//	keys of the emptiest node                                   0.86  0.66      0
+//	seconds until all agree that a node has joined or left       0.4   1.0      -
+//	the same for a killed node                                    20    29      -
+//
+// A failed node is suspected for at least six probe intervals of 2 s. memberlist's own timing detects a failure in 5 s,
+// but marks busy nodes as failed. docs/dev/benchmarks.md, "Many nodes", says what limits a cluster's size.
 package scale

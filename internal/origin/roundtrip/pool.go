@@ -3,7 +3,9 @@
 // An http.Transport has two goroutines for each connection, and passes each request and each response between them and
 // the caller. A Pool avoids that: it keeps the connections itself, and parses the responses. Its timeout is the
 // connection's deadline, so a request on an open connection needs no timer. A Pool does not use proxies.
-// docs/dev/benchmarks.md shows the gain.
+//
+// On two cores, a node that writes its GETs itself serves 1.25 times as many small misses per CPU second as with
+// net/http and the SDK's signer.
 //
 // Package dialer decides when a connection is retired. Both the Pool and this package's Transport, which sends all
 // other requests, report each request's result to the dialer, and close retired connections between requests.
