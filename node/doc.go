@@ -39,6 +39,13 @@
 // info with a HEAD when a client wants these checksums. If that HEAD fails, or the client allows no request to S3,
 // the result has no checksums.
 //
+// # Partly cached responses
+//
+// Before a partly cached response begins, it waits for the GET of its first missing bytes, whatever on_head says.
+// confirm.go has the reason. The wait lasts at most 3 s (timing.PrecautionWait), or 6 s for an object on several nodes.
+// The response does not wait if it joins a GET that began less than a second ago, or if it is an open range whose first
+// byte is cached.
+//
 // # Terms
 //
 //   - An info fetch is one request to S3 for an object's info, shared by several readers.

@@ -18,6 +18,35 @@
 // repeats a disputed request once before it uses the response. It repeats the request again only if another version was
 // cached after a purge in the meantime, because the response would purge that version too.
 //
+// # HEAD or GET
+//
+// A revalidation is normally a HEAD, followed by a GET if the version is new (need.go). The node sends a GET at once if
+// the object has no strong ETag, if its last two revalidations each found a new version, or if the reader needs bytes
+// that are not cached. For such missing bytes, the node still begins with the HEAD in these cases:
+//
+//   - The missing bytes might not come from the primary, because the bucket has Redis or routes between replicas.
+//   - The owner of the missing bytes or a former owner has them, or a fetch is about to bring them.
+//   - No byte of the read's first extent is missing.
+//   - The read is an open range (bytes=N-) whose first byte is stored.
+//
+// A proxy in front of S3 may mishandle HEADs (send.go). If a HEAD fails or has the length 0, the node therefore sends a
+// GET and uses its response. It also checks a HEAD's 404 with a GET, until one of the bucket's HEADs has shown a cached
+// version. Web servers and mirrors always get conditional GETs.
+//
+// A miss with If-None-Match or If-Modified-Since begins with a HEAD, so that a 304 transfers no body. If-Match and
+// If-Range usually hold, so the node requests their bytes at once.
+//
+// # Overlapping revalidations
+//
+// Several revalidations of one key may be in progress, and each waits briefly for more readers before it is sent.
+// fetch.go has the limits on their number and on that wait. GETs of ranges do not count towards these limits. The third
+// and the fourth revalidation each start a quarter of S3's usual response time after the one before.
+//
+// # Revalidating a fresh object
+//
+// docs/guide/freshness.md, "Mixed versions", says which HEADs and ranges revalidate a fresh object. A read by version
+// id is exempt. timing.MaxExpiring and timing.PrecautionPause are the further thresholds.
+//
 // # Additional requests to S3
 //
 // These rare cases cost more requests or bytes than an ordinary miss:

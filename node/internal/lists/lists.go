@@ -17,6 +17,20 @@
 // A node drops all cached listings of a bucket when it cannot tell which keys have changed. That happens after a purge
 // by tag, when the bucket becomes exclusive, when a writing node is lost, when purge marks are merged, and when the
 // node catches up from a Raft snapshot.
+//
+// # Renewals
+//
+// mayRenew says why a listing renews objects only in an exclusive bucket. The listed storage class must match the
+// cached one, and the object must have no tags, locks, restore, replication status, Expires or Age.
+//
+// # Direct writers and deletions
+//
+// To detect direct writers of an exclusive bucket, a node remembers about 200,000 listed keys. If the cluster has
+// recently written a key itself, the alert RookeryOutsideWriter for that key comes up to ten minutes later. After a
+// writing node has lost its lease, the alert does not come at all for 15 minutes.
+//
+// To notice deletions by lifecycle rules, a node remembers up to 400,000 keys. It invalidates a cached object that is
+// missing from a listing, if that listing fits on one page.
 package lists
 
 import (
