@@ -31,4 +31,6 @@
 //
 // A new application needs a section in the manual's page, a row in apps_test.go, and a type with its three stages and
 // its read. TESTARGS='-run HAProxy' selects the tests in which faults strike writes.
+//
+// The suite needs micromamba.
 package apps

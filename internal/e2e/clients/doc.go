@@ -24,4 +24,7 @@
 // Programs that write upload, copy, move and delete files through each node, with keys of the nodes and with
 // credentials of S3. restic makes, checks, prunes and restores backups. Images that are pushed to a docker-registry
 // behind one node are pulled behind all.
+//
+// The suite runs aws-cli 2.9.19, boto3 1.26.27, rclone 1.60.1, s3cmd 2.3.0, mc of March 2025, restic, docker-registry,
+// and the SDKs for Go and JavaScript. It needs the clients' Debian packages and npm, and Debian's Ceph for STORE=ceph.
 package clients

@@ -37,4 +37,6 @@
 //   - refused, for 0.4.0 only: today's nodes exchange no objects with the release, and log the way to upgrade.
 //   - careless store, for 0.8.0 only: the release fills the cache from a store that answers 304, 412 and 416 to
 //     everybody. A client without the right learns nothing from today's build on that disk.
+//
+// TESTARGS='-run TestCompat/0.10.0/disk' selects one release and one part.
 package compat

@@ -26,4 +26,6 @@
 //
 // samtools is Debian's. .ci/data-tools and .ci/chdb install the other tools, which download nothing. DuckDB runs with
 // allow_unsigned_extensions, because conda-forge's build of httpfs has no signature.
+//
+// The suite needs micromamba, npm and samtools.
 package datatools

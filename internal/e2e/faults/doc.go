@@ -6,6 +6,11 @@
 // iproute2 and nft. Otherwise TestFaults is skipped and says why. The test prints a table with the criteria that
 // the nodes must meet. `make test-purge` runs TestPurge, and `make soak` runs TestSoak.
 //
+// `make soak` needs iproute2, nft, e2fsprogs, loop devices, 0.7 idle cores and 5 GB.
+//
+// TestPurge also checks that reads of keys without a TTL are linearisable, beside writers that go directly to S3. It is
+// the only suite with a replica in that check, and the replica holds just the first version of each object.
+//
 // # TestFaults
 //
 // Three nodes have 128 MiB of memory and 1 GiB of disk each. Clients and S3 are on a bridge. The faults are:

@@ -13,4 +13,6 @@
 //     that only the end of the gap can correct them. Afterwards S3 confirms each unchanged object once, without bytes.
 //
 // A read's age is the time from S3's response to the write that replaced its version until the read began.
+//
+// The bounds of TestRealMinIO are in real time, so run it on an idle machine.
 package followed

@@ -6,4 +6,7 @@
 //
 // No request may fail during a planned change, and with the chart's zones two nodes may never be down at once. Machines
 // without a zone get one while the test runs. TESTARGS='-run ^TestKubernetes$/^helm$' selects one tool.
+//
+// The suite needs kubectl, helm, redis-server, and the previous release in the repository's history. It uses port 18080
+// of the cluster's machines, and leaves /var/lib/rookery-daemonset-PID on them.
 package kubernetes

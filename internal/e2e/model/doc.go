@@ -3,6 +3,8 @@
 //
 // The package has only tests, which `make test-model` runs.
 //
+// If tcp_rmem allows more than 6 MiB, the suite needs root or user namespaces.
+//
 // # The comparison
 //
 // The same 2,400 reads go straight to S3, and then through three nodes with 128 MiB of memory and 512 MiB of disk each.

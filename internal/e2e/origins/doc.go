@@ -13,4 +13,6 @@
 //
 // TestRealCephNotifications configures a node with `rookery init`, and Ceph's notifications with the manual's commands,
 // for a bucket of a tenant and for one without.
+//
+// The suite needs micromamba, and Debian's Ceph, Swift, memcached and awscli.
 package origins

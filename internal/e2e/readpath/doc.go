@@ -8,4 +8,6 @@
 //
 // A case sends 2,000 requests, so a line with about 2,000 objects allocates once for each request. The option -ignore
 // hides the test's preparations and the node's periodic work.
+//
+// world_test.go has the bounds for a read's allocations, and bounds_test.go those for the depth of its call stack.
 package readpath

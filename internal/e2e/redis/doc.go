@@ -11,4 +11,6 @@
 //     replaces a master. Afterwards hits return, and the new master gets the writes.
 //   - TLS, an ACL user with the documented rights, and a new password work. A bucket that a reload closes sends no more
 //     requests to an unsealed Redis.
+//
+// The suite needs micromamba.
 package redis

@@ -4,4 +4,6 @@
 //
 // No test waits for a session to end. A front before the routes tells an SDK that its session ends soon. The token in
 // the SDK's file is then replaced by one with other rights, and the SDK must come to use these.
+//
+// `make test-sessions` needs micromamba.
 package sessions

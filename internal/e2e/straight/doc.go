@@ -4,4 +4,6 @@
 // They do so straight at MinIO, and through three nodes from rookery init behind a balancer: over HTTP, over TLS, over
 // a slow link, and with a store that takes 500 ms for each request. Clients hide errors by retrying, so the test also
 // counts the 5xx in the nodes' access logs.
+//
+// The suite needs micromamba.
 package straight

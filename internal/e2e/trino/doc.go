@@ -14,4 +14,6 @@
 //
 // The suite runs Trino 434, and logs the bills that the manual quotes. To test another kind of catalog, add a row to
 // pairs in catalogs_test.go. Each catalog lengthens Trino's start. TESTARGS='-run /bills/delta' selects some tests.
+//
+// The suite needs micromamba, Java 17 and 5 GB of memory.
 package trino

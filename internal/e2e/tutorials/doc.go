@@ -6,4 +6,6 @@
 //
 // The tutorial is also followed with a real MinIO, which checks keys and policies. For the pilot, AWS's names lead to
 // that MinIO, and SIGSTOP makes the node hang.
+//
+// The suite needs iproute2, openssl, curl and aws-cli.
 package tutorials

@@ -3,6 +3,9 @@
 //	cover hash                   prints the hashes of the product's files
 //	cover save DIR NAME OUTCOME  saves DIR/profile, which was measured with DIR/hashes, as a run of a suite
 //	cover report DIR SUITE...    reports all runs, and names those of the suites that have none
+//
+// A killed process writes no counts, which makes the total a lower bound. With the build tag cover, workers get
+// GOCOVERDIR too, and exit instead of being killed.
 package main
 
 import (

@@ -3,6 +3,13 @@
 //
 // The command runs in the module's root. It never changes the source: the compiler gets the edited
 // files through -overlay.
+//
+// Bugs within function bodies share one binary for each package (switches.go), so a type error in one of them breaks
+// them all. -check compiles these bugs, and names the one with the error. Every other bug needs its own build, so only
+// a full run compiles it.
+//
+// A test gets three runs to fail, because a concurrency bug does not show in every run. A build error, a skipped test
+// and a test that hangs for 90 s do not count as caught.
 package main
 
 import (
