@@ -9,7 +9,8 @@
 //   - The revalidation of an unchanged object must cost one request, and no byte of a body.
 //   - Afterwards every node must be healthy.
 //
-// differences_test.go has each exception with its reason. The test fails if an exception no longer applies.
+// differences_test.go has each exception with its reason. The test fails if an exception no longer applies. After
+// you update a store, correct that file and the section "Tested stores" of docs/guide/stores.md.
 //
 // TestRealCephNotifications configures a node with `rookery init`, and Ceph's notifications with the manual's commands,
 // for a bucket of a tenant and for one without.
