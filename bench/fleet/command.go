@@ -37,6 +37,8 @@
 //
 // # The part fanout
 //
+// `make bench-fleet ARGS='-part fanout'` takes 15 minutes, and needs up to 10 GB of memory.
+//
 // Each row has a new cluster, and each node has a network namespace and one local client, which checks every byte and
 // never retries. tc limits only what the nodes send, not S3. With a high -rate, the shared processors become the limit.
 //

@@ -16,6 +16,9 @@
 //     alternate with idle ones, and the figure is their median p99.
 //
 // rows.go has the bars for CPU time, PSNR and file size. `make bench-images` needs Linux, a C compiler and pkg-config.
+//
+// The last run missed one bar. The Go engine's AVIF of the generated photo is too large, because that engine keeps more
+// detail than libvips at the same quality number. With real photos (ARGS='-photo FILE'), the bar was met.
 package images
 
 import (

@@ -10,6 +10,8 @@
 //
 // By default, each of 5,000 slow readers must have its first byte within 5 s. The normal client then reads hits of 4
 // KiB, and 2,500 slow clients may at most double its p99.
+//
+// The last run, on a busy host, missed that bar: slow clients raised the p99 3.9 times. Release 0.10.0 did the same.
 package slow
 
 import (

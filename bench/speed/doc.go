@@ -7,7 +7,11 @@
 // The servers share one core, and only one of them is busy at a time. The origin and the clients are this
 // process, on the other cores.
 //
-// The bars guard against regressions. docs/dev/benchmarks.md says how they are chosen.
+// # Choosing a bar
+//
+// The bars guard against regressions. Two runs of one build differ by a tenth or more, so a bar leaves room. To choose
+// a bar for CPU time, measure the row's ratio on an AMD EPYC and on an Intel Xeon, and set the bar about a tenth below
+// the lower ratio. Tighten the bar when the row has become faster on both.
 //
 // # Method
 //
@@ -197,4 +201,17 @@
 //
 // A round of "cold-range" reads ten random ranges of 64 KiB from new objects of 64 MiB; each must cost one request.
 // "cold-get" and "cold-get-hop" read 192 MiB through one node and through three, for at most three rounds.
+//
+// # Bars that are missed
+//
+// These results are from each row's last run. docs/dev/benchmarks.md names the same rows.
+//
+//   - Rows miss their bars while the host is busy. In the published run, most rows of small hits missed theirs by up to
+//     30 %, and "h2-1m", "cold-get-hop" and "victim" missed theirs too. Yet the two rows of small hits that also
+//     measure release 0.10.0 had 1.01 and 1.05 times its rate.
+//   - The rows of revalidated reads and small misses ("-only origin") have 1.1 to 1.4 times the rate of 0.10.0, instead
+//     of 1.6 or 2. Their profile is flat: system calls take a quarter of the time, and no function in Go more than 5 %.
+//   - "16m" and "1m" have 0.59 of nginx's rate on an AMD EPYC with Linux 7.3, and 1.32 and 0.99 times that of 0.10.0. A
+//     node without any limit on unsent bytes is no faster there.
+//   - "full" has the rate of 0.10.0, instead of 1.3 times as much.
 package speed

@@ -17,7 +17,8 @@
 // slow by chance, so a row fails only after three trials, unless it stays below a quarter of its bar. A wrong byte, an
 // unexpected Cache-Status or too few bytes on the link also fail the row.
 //
-// The benchmark runs in a network namespace of its own, so it needs Linux and root. The package compiles everywhere.
+// `make bench-wire` takes 5 minutes. It runs in a network namespace of its own, so it needs Linux, root, /dev/net/tun
+// and iproute2. The package compiles everywhere.
 //
 // # Rows
 //

@@ -20,5 +20,13 @@
 //	the same for a killed node                                    20    29      -
 //
 // A failed node is suspected for at least six probe intervals of 2 s. memberlist's own timing detects a failure in 5 s,
-// but marks busy nodes as failed. docs/dev/benchmarks.md, "Many nodes", says what limits a cluster's size.
+// but marks busy nodes as failed.
+//
+// # What limits a cluster's size
+//
+//   - The leader does nearly all of a write's work (see the figures in bench/fleet). With 1,000 nodes and many writes,
+//     Raft would have to run among the voters only.
+//   - The ring's 4,093 partitions suit about 100 nodes. Changing that constant in ring/scheme.go makes the cluster
+//     refill its caches.
+//   - Starting 1,000 nodes at once is expensive, because each node sorts all members again for each new one.
 package scale
