@@ -6,6 +6,30 @@
 // Reads do not call this package. They use the ring that it stores and the addresses that it
 // passes to OnChange. It transfers no objects and has no connections for reads.
 //
+// # A node's metadata
+//
+// The metadata has these fields, in this order (meta.go). Numbers are little endian, and sizes are in bytes. A text is
+// a uvarint length and that many bytes.
+//
+//   - The format, which is 1 (1), the node's state (1), and its highest and lowest protocol (2 each).
+//   - The council's id (16).
+//   - Four texts: the zone, the release, the peer address and the ring's fingerprint.
+//   - The disk's id (16), the flags (1), and the node's weight (8, IEEE 754).
+//   - When the node's data directory was created (8, seconds since 1970).
+//
+// Three groups of fields may follow. A group is left out if there is no room for it. The first group is also left out
+// if all three are empty.
+//
+//   - Three Bloom filters (8 each): the buckets whose S3 the node cannot use, the nodes that it finds slow, and the
+//     buckets that it offers to fetch for other nodes.
+//   - Three fields about delays (8 each): a Bloom filter of the buckets whose S3 responds late to the node, a lower
+//     bound on that delay in nanoseconds, and a Bloom filter of the buckets that are delayed for another node and far
+//     faster for this one.
+//   - A hash (8) of the names of the buckets whose listings the node does not need, unless it is 0. A node passes
+//     listings on only while all members announce the same hash as it does (internal/run/passedlists).
+//
+// In a Bloom filter, a name sets three bits. Their positions are the lowest three 6-bit groups of the name's XXH3 hash.
+//
 // # Accepted limits
 //
 //   - A node retries 16 failed members every 15 s, or every second while alone. With 100 failed members, a partition

@@ -127,6 +127,31 @@
 //  2. It queues a soft purge of everything, because the other council has missed purges.
 //  3. It joins the other council. It never returns to the old one, because its votes there are deleted.
 //
+// # Formats in the log
+//
+// Numbers are little endian, and sizes are in bytes. A text is a uvarint length and that many bytes.
+//
+// A tick has these fields (entry.go, leaseless.go):
+//
+//   - Its kind (1) and the length of a lease (8).
+//   - Optionally, the leader's term (8) and the members without a lease. Each member is the first 8 bytes of the
+//     SHA-256 of its Raft id.
+//   - Optionally, in the entry's Extensions, the leader's term (8) and a horizon that holds for all members (8).
+//
+// A merged mark has its kind (1), the index up to which it merges (8), and its bucket (a text). If it was made for the
+// claims of some writers, their Raft ids follow as texts. Release 0.10.0 ignores these ids.
+//
+// An entry without data carries edits of the register in its Extensions (register.go). Each edit has a member and a
+// bucket (texts), an origin id (8), and a log index (a uvarint). The index 0 sets the fact. Any other index drops the
+// fact, unless the fact was set after that index.
+//
+// A settlement is encoded as an edit with a member, an empty bucket, and the member's horizon as its index. Release
+// 0.10.0 ignores settlements.
+//
+// A snapshot encodes each fact of the register like an edit, with the index at which the fact was set. It stores the
+// table of purged objects and the causes of merged marks as a pseudo bucket (internal/purge/packed.go). A cause is the
+// Raft id of the writer for which the mark was made. An empty id stands for any other cause, and so does a missing one.
+//
 // # What to know about hashicorp/raft
 //
 //   - VerifyLeader does not prove enough to grant a lease. A committed log entry does.
