@@ -1,6 +1,10 @@
 // Package sample compares some cached responses of followed buckets with S3, in the background. A store can lose events
 // without a sign, and only a difference that no event explains shows such a loss. The sample is drawn from the
 // responses that clients get, so the more often an old response is served, the sooner it is found.
+//
+// After some hits, the client's node reads the cached response again, so it can check an object of any owner. It
+// compares that response with a HEAD or a listing directly from S3. If an object differs, and a GET shows the
+// difference too, the node purges the object at once.
 package sample
 
 import (
