@@ -224,7 +224,7 @@ func (o *purgeProgress) show(p *admin.Purge) error {
 			terminal.Fprintf(&text, "%s  applied after %d ms\n", n.Name, n.MS)
 		} else {
 			terminal.Fprintf(&text,
-				"%s  not reachable, and its lease has expired: it must revalidate before it serves\n", n.Name)
+				"%s  has not acknowledged, but its lease has expired: it must revalidate before it serves\n", n.Name)
 		}
 	}
 	_, err := io.WriteString(o.w, text.String())

@@ -172,7 +172,7 @@ func TestPurgePrintsEachNode(t *testing.T) {
 	}}
 	r := rookery(t, governed(t, f), "purge", "--bucket", "public", "--key", "a,b c", "--id", "a/b")
 	r.isDone(t, "purge a/b\nqueued on the node until the council has a quorum\nrook-0  applied after 3 ms\nrook-1  applied after 41 ms\n"+
-		"rook-2  not reachable, and its lease has expired: it must revalidate before it serves\ncomplete\n")
+		"rook-2  has not acknowledged, but its lease has expired: it must revalidate before it serves\ncomplete\n")
 	if !slices.Equal(f.polled, []string{"a/b", "a/b", "a/b"}) {
 		t.Errorf("polled %q", f.polled)
 	}
