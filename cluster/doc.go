@@ -17,8 +17,8 @@
 //   - The disk's id (16), the flags (1), and the node's weight (8, IEEE 754).
 //   - When the node's data directory was created (8, seconds since 1970).
 //
-// Three groups of fields may follow. A group is left out if there is no room for it. The first group is also left out
-// if all three are empty.
+// Three groups of fields may follow. A group is left out if there is no room for it. All three groups are left out if
+// all their fields are empty.
 //
 //   - Three Bloom filters (8 each): the buckets whose S3 the node cannot use, the nodes that it finds slow, and the
 //     buckets that it offers to fetch for other nodes.

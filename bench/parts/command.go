@@ -8,7 +8,7 @@
 // be faster than they are if the origin, the client and the nodes share their processors.
 //
 // By default, the client reads 1 GiB in parts of 8 MiB, 16 at a time, through three nodes. The origin may get 144
-// requests and send 1.02 times the object's bytes. The read may take 1.1 times as long as directly from the origin.
+// GETs and send 1.02 times the object's bytes. The read may take 1.1 times as long as directly from the origin.
 //
 // At 100 MB/s for each connection, the last run missed the bar for time, because the origin and the client alone use
 // both processors.

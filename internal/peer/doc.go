@@ -44,8 +44,9 @@
 //
 // # Bytes outside of TLS
 //
-// The owner sends an ordinary data frame in TLS if it has only a small buffer, or if less than 16 KiB of the body
-// remain. If no bulk buffer is free, a sealed or unchecked frame carries only 64 KiB (dataframes.go).
+// Unless the kernel sends the bytes from a file, the owner uses an ordinary data frame in TLS if it has only a small
+// buffer, or if less than 16 KiB of the body remain. If no bulk buffer is free, a sealed or unchecked frame carries
+// only 64 KiB (dataframes.go).
 //
 // Each kind of frame has its own way to find damage:
 //

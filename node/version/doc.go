@@ -29,9 +29,9 @@
 //   - No byte of the read's first extent is missing.
 //   - The read is an open range (bytes=N-) whose first byte is stored.
 //
-// A proxy in front of S3 may mishandle HEADs (send.go). If a HEAD fails or has the length 0, the node therefore sends a
-// GET and uses its response. It also checks a HEAD's 404 with a GET, until one of the bucket's HEADs has shown a cached
-// version. Web servers and mirrors always get conditional GETs.
+// A proxy in front of S3 may mishandle HEADs (send.go). If a HEAD that replaces a GET fails or has the length 0, the
+// node therefore sends the GET and uses its response. It also checks such a HEAD's 404 with a GET, until one of the
+// bucket's HEADs has shown a cached version. Web servers and mirrors always get conditional GETs.
 //
 // A miss with If-None-Match or If-Modified-Since begins with a HEAD, so that a 304 transfers no body. If-Match and
 // If-Range usually hold, so the node requests their bytes at once.

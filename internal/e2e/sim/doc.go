@@ -12,7 +12,7 @@
 // repeat. Each failure therefore prints its seed and the last events of its object.
 //
 // `make sim SEED=7 DURATION=1ns` runs one seed. TESTARGS='-count 50 -history 200' repeats that run and prints more
-// events. A run with at least 200 seeds is a long run, for which the last check below applies.
+// events. A run with at least 200 seeds is a long run, which the last check below refers to.
 //
 // Objects have 1 byte to 130 MiB, in a bucket with versioning and one without. Clients send HEADs, and read whole
 // objects and ranges near a few offsets, among them the borders of extents. They come in herds, scan, pause and leave.

@@ -16,7 +16,8 @@
 //
 // A subscription reports its progress at each of MinIO's pings, which come once a second, or after a poll of SQS that
 // was not full. A verdict expires 8 s after the time up to which events are committed. A node counts the remaining time
-// from when it sent its request, so the nodes need no common clock.
+// from when it sent its request, so the nodes need no common clock. Without a valid verdict, the node uses
+// object.Freshness.Unfollowed.
 //
 // # Fallbacks
 //
