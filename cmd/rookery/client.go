@@ -36,7 +36,7 @@ const (
 
 // nodeFlags are the flags of commands that send requests to a node.
 type nodeFlags struct {
-	Config     string  `help:"The file of a node on this machine, for its address and token. If not given, /etc/rookery/rookery.yaml if it can be read." placeholder:"FILE"`
+	Config     string  `help:"The file of a node on this machine, for its address and token. The default is /etc/rookery/rookery.yaml, if it can be read." placeholder:"FILE"`
 	Admin      baseURL `help:"The URL of a node's admin port. The default is the address in the node's file, or http://127.0.0.1:9080. Also $$ROOKERY_ADMIN." placeholder:"URL"`
 	CA         string  `name:"ca" help:"PEM file of the CAs to trust for the admin port's certificate, instead of the system's. Also $$ROOKERY_ADMIN_CA." placeholder:"FILE"`
 	Token      string  `help:"The node's admin token. Also $$ROOKERY_TOKEN, which other users of the machine cannot see." xor:"token" placeholder:"TOKEN"`

@@ -8,7 +8,7 @@ import (
 
 type demoCmd struct {
 	Nodes int    `default:"3" help:"The number of nodes, from 1 to 9."`
-	Port  int    `default:"8080" help:"The port P of the first gateway. The other gateways use P+1…, the admin ports P+1000…, the origin P+920."`
+	Port  int    `default:"8080" help:"The first node's port P. The other nodes use P+1 and up, the admin ports begin at P+1000, and the origin uses P+920."`
 	Dir   string `help:"A directory to keep the nodes' data in. The default is a temporary directory, which is removed at the end." placeholder:"DIR"`
 	Check bool   `help:"Read every sample object through every node, compare each byte, resize the photo, print a table, and stop."`
 	Month bool   `help:"Begin with a synthetic month in the savings, labelled as synthetic. Not with --dir or --check."`

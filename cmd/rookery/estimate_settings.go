@@ -21,8 +21,8 @@ import (
 type estimateSettings struct {
 	Config string `help:"Take prices and cache settings from this configuration instead of the defaults." placeholder:"FILE"`
 
-	Disk   []byteSize `help:"Sizes of each node's disk, such as 100GiB,1TiB. If not given, cache.disk and sizes that suit the logs." placeholder:"SIZE"`
-	Nodes  []int      `help:"Numbers of nodes. If not given, 1 and 3, or cluster.expect if that is above 1, and as many as the load needs." placeholder:"N"`
+	Disk   []byteSize `help:"Sizes of a node's disk to compare, such as 100GiB,1TiB. The default is cache.disk, and further sizes that suit the logs." placeholder:"SIZE"`
+	Nodes  []int      `help:"Numbers of nodes to compare. The default is 1 and 3, or cluster.expect if that is above 1, and also the number that the load needs." placeholder:"N"`
 	Zones  []int      `help:"Numbers of zones." default:"1,3"`
 	Spread []string   `help:"Settings of cluster.spread, for several zones." enum:"cluster,zone,auto" default:"cluster,zone,auto"`
 	Memory *byteSize  `help:"Each node's cache.memory." placeholder:"SIZE"`

@@ -21,10 +21,10 @@ type initCmd struct {
 	Nodes        []string `help:"For a cluster: the host name or address of each machine." placeholder:"HOST"`
 	Public       bool     `help:"Let anybody read who reaches a node. Otherwise clients sign with a new key."`
 	Writes       bool     `help:"Accept uploads and deletions from clients with the new key, and allow them in the IAM policy."`
-	Exclusive    bool     `help:"Every change of the buckets goes through Rookery, so objects, listings and 404s stay cached until a write invalidates them. Implies --writes."`
+	Exclusive    bool     `help:"Promise that all writes go through Rookery. Objects, listings and 404s stay cached until a write invalidates them. Implies --writes."`
 	AllowErase   bool     `help:"The IAM policy also lets clients erase versions for good, and set and lift legal holds. Implies --writes."`
 	TTL          string   `help:"The longest time for which an object is served without a revalidation, such as 1h. Without it or a profile, each read is revalidated." placeholder:"DURATION"`
-	CacheProfile string   `help:"The cache profile, by who changes the objects: exclusive (as --exclusive), followed, immutable, lakehouse or strict." placeholder:"NAME"`
+	CacheProfile string   `help:"The cache profile, which depends on who changes the objects: exclusive (as --exclusive), followed, immutable, lakehouse or strict." placeholder:"NAME"`
 	Account      string   `help:"With --cache-profile followed at AWS: the buckets' account, in which a script creates the queue for their events." placeholder:"ID"`
 	Disk         string   `help:"The size of each node's cache on the disk (default: 10GiB)." placeholder:"SIZE"`
 	Memory       string   `help:"The size of each node's cache in memory (default: 512MiB)." placeholder:"SIZE"`

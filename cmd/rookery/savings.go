@@ -19,13 +19,13 @@ import (
 
 type savingsCmd struct {
 	nodeFlags
-	From string `help:"Where to begin: a date such as 2026-12-01, a time such as 2026-12-01T08:00:00Z, or a duration before now such as 7d. If not given, thirty days before the end, or one day with --by hour." placeholder:"TIME"`
+	From string `help:"Where to begin: a date such as 2026-12-01, a time such as 2026-12-01T08:00:00Z, or a duration before now such as 7d. The default is thirty days before the end, or one day with --by hour." placeholder:"TIME"`
 	To   string `help:"Where to end; a date is included. Now if not given." placeholder:"TIME"`
-	By   string `help:"What each line is for: ${enum}." enum:"bucket,prefix,client,day,hour" default:"bucket"`
+	By   string `help:"How to group the savings: ${enum}." enum:"bucket,prefix,client,day,hour" default:"bucket"`
 
 	CSV    bool `name:"csv" help:"Print CSV with all counts, for a spreadsheet."`
-	Why    bool `help:"Show why the nodes have sent requests to S3, by bucket, and which settings would save them, instead."`
-	WhatIf bool `help:"Predict hits and savings with smaller and larger disks, and with other settings of cluster.spread, instead."`
+	Why    bool `help:"Instead of the savings, show why each bucket's requests went to S3, and which settings would avoid them."`
+	WhatIf bool `help:"Instead of the savings, show a forecast for smaller and larger disks, and for other settings of cluster.spread."`
 }
 
 // Help returns the last part of the --help text.

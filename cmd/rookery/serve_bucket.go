@@ -18,16 +18,16 @@ import (
 
 // bucketFlags are the arguments with which serve needs no file.
 type bucketFlags struct {
-	Bucket    *bucketURL `arg:"" optional:"" help:"Instead of --config: s3://BUCKET, s3://BUCKET/PREFIX, 's3://*' for all buckets, or hf:// for Hugging Face, to serve it to this machine alone."`
+	Bucket    *bucketURL `arg:"" optional:"" help:"What to serve to this machine alone, without --config: s3://BUCKET, s3://BUCKET/PREFIX, 's3://*' for all buckets, or hf:// for Hugging Face."`
 	Endpoint  *string    `aliases:"endpoint-url" help:"With a bucket: the URL of an S3 other than AWS, or of another Hub. Also $$AWS_ENDPOINT_URL or $$HF_ENDPOINT." placeholder:"URL"`
 	Region    string     `help:"With a bucket: its region. Also $$AWS_REGION, or that of the profile." placeholder:"NAME"`
 	Profile   string     `help:"With a bucket: the profile in ~/.aws. Also $$AWS_PROFILE." placeholder:"NAME"`
 	Anonymous bool       `aliases:"no-sign-request" help:"With a bucket: read it without credentials, because it is public."`
 	Port      *int       `help:"With a bucket: the port for clients; the first free one from 8080 if not given. With 0, any free one." placeholder:"N"`
-	AllUsers  bool       `help:"With a bucket: let every user of this machine read it with your credentials. On Linux, only you and root may otherwise."`
+	AllUsers  bool       `help:"With a bucket: let every user of this machine read it with your credentials. By default, only you and root can on Linux."`
 
 	TTL          string `help:"With s3://: the longest time for which an object is served without a revalidation, such as 1h. Without it or --cache-profile, each read is revalidated." placeholder:"DURATION"`
-	CacheProfile string `help:"With s3://: the cache profile, by who changes the objects: followed (at MinIO), immutable, lakehouse or strict." placeholder:"NAME"`
+	CacheProfile string `help:"With s3://: the cache profile, which depends on who changes the objects: followed (at MinIO), immutable, lakehouse or strict." placeholder:"NAME"`
 }
 
 // bucketURL is a bucket at S3, a folder in it, or repositories at Hugging Face.

@@ -19,7 +19,7 @@ type signCmd struct {
 	Key        string        `required:"" help:"The key of the object." placeholder:"NAME"`
 	Expires    time.Duration `help:"How long the URL is valid; ${default} if not given. At most the bucket's auth.signed_urls.max_expiry." default:"1h" placeholder:"TIME"`
 	IP         string        `name:"ip" help:"The only client address that may use the URL, or a prefix such as 192.0.2.0/24." placeholder:"ADDRESS" xor:"size"`
-	Size       bool          `help:"Sign only the parameters of an image, for ever and without the permission to read it. Needs auth.signed_urls.sizes." xor:"size"`
+	Size       bool          `help:"Sign only an image's parameters. The signature never expires, and grants no permission to read. Needs auth.signed_urls.sizes." xor:"size"`
 }
 
 // Help returns the last part of the --help text.

@@ -26,10 +26,10 @@ type warmCmd struct {
 	Repo        *string        `help:"In a mirror of Hugging Face, read a repository: [datasets/]OWNER/NAME[@REVISION]." placeholder:"REPO"`
 	Include     []string       `help:"Read only the files of --repo, or the objects, that match this pattern, such as '*.json'. May be repeated." placeholder:"PATTERN" sep:"none"`
 	Exclude     []string       `help:"Leave out the files or objects that match this pattern, such as 'onnx/*'. May be repeated." placeholder:"PATTERN" sep:"none"`
-	Keys        *string        `help:"Read the objects that this file names: a text with a key in each line, a .csv of S3 Batch Operations, a table with a column named key, or the manifest.json of an S3 Inventory. - is a text from standard input." placeholder:"FILE"`
-	Manifest    *string        `help:"The same with a file in S3: its key in the bucket, or s3://BUCKET/KEY." placeholder:"KEY"`
+	Keys        *string        `help:"Read the objects that this file names. It can have one key per line, or be a .csv of S3 Batch Operations, a table with a column named key, or an S3 Inventory's manifest.json. With -, keys come from standard input." placeholder:"FILE"`
+	Manifest    *string        `help:"Like --keys, for a file in S3: give its key in the bucket, or s3://BUCKET/KEY." placeholder:"KEY"`
 	Check       bool           `help:"Fetch no object, but say how much is cached. Exit with 1 unless all is."`
-	AllZones    bool           `help:"If each zone caches objects separately, do this in every zone, not only in that of the node."`
+	AllZones    bool           `help:"If each zone caches objects separately, warm or check every zone, not only this node's."`
 	Rate        byteRate       `help:"The most that each node reads per second, such as 50MiB; 100MiB if not given." placeholder:"SIZE"`
 	Requests    *int           `help:"The most requests that each node sends per second; 200 if not given." placeholder:"N"`
 	Concurrency *int           `help:"How many objects each node reads at once; 8 if not given." placeholder:"N"`
