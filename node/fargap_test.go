@@ -205,7 +205,7 @@ func TestFarGapShowsANewVersion(t *testing.T) {
 		withLongGaps(t, func(t *testing.T, g *gappedObject) {
 			if isHeld {
 				g.readHeader(t)
-				elapse(2 * time.Second)
+				elapse(1200 * time.Millisecond) // the GET is still open, but too old to be evidence
 			}
 			now := g.s3.put(g.Key, "2", 2*mib)
 			if res := g.node.read(t, partial(get(g.Key)), now); res.Info.Size != now.Size {

@@ -107,12 +107,12 @@ func TestTheTargetOfAReplicationActsAsStrict(t *testing.T) {
 	}
 }
 
-// One node has a profile already, while the nodes that own most objects still have neither a profile nor a TTL.
+// One node has a profile already, while the nodes that own most objects still have a TTL.
 func TestReadsStayCurrentWhileAProfileIsRolledOut(t *testing.T) {
 	for _, profile := range []string{"followed", "strict", "lakehouse"} {
 		t.Run(profile, func(t *testing.T) {
 			inWorld(t, stream, func(w *world) {
-				w.start(settings{})
+				w.start(settings{cache: "ttl: 1h"})
 				node := (w.leader() + 1) % len(nodeIPs)
 				w.settings.Store(&settings{cache: "profile: " + profile})
 				testkit.Must(w.t, w.nodes[node].Reload(w.t.Context()))
