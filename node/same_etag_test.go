@@ -297,6 +297,7 @@ func TestFormerOwnersBytesGetLowPurgeIndex(t *testing.T) {
 		c.s3.Forget()
 		c.storeFirstChunk(t, n, old) // as for a reader from before the purge
 		c.expectRequests(key, 0, 0)  // the bytes came from the former owner
+		n.read(t, head(key), now)    // a GET would bring the new bytes along
 		n.read(t, get(key), now)
 		c.settle(t)
 		n.read(t, get(key), now)
