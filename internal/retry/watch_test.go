@@ -135,6 +135,7 @@ func TestEachRequestIsHedgedAtItsOwnTime(t *testing.T) {
 func TestRequestsEndWithTheirReaderAndWithTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := newHangingHeads(t)
+		defer h.watchdog.cancelAll() // otherwise a failed test would wait for its requests for ever
 		reader, leave := context.WithCancel(t.Context())
 		h.start(reader, nil)
 		h.start(reader, new(Watch))
