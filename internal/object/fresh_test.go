@@ -239,6 +239,12 @@ func TestNotModifiedRenews(t *testing.T) {
 			t.Errorf("a 304 without an ETag does not confirm what was asked for: %+v", e)
 		}
 	}
+	versioned := Info{ETag: `"a"`, LastModified: at, Header: []Field{{VersionIDField, "v1"}}}
+	for id, want := range map[string]bool{"": true, "v1": true, "v2": false} {
+		if _, got := (&NotModified{ETag: `"a"`, LastModified: at, VersionID: id}).Renew(&versioned); got != want {
+			t.Errorf("a 304 with the version id %q renews v1: got %t, want %t", id, got, want)
+		}
+	}
 	dated := Info{ETag: `"a"`, LastModified: at, Header: []Field{{"Date", "then"}, {"Expires", "0"}}}
 	for _, c := range []struct{ said, want []Field }{
 		{[]Field{{"Date", "now"}}, []Field{{"Date", "now"}, {"Expires", "0"}}},

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,6 +22,7 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 	c := newCluster(t, 2, func(cfg *config.Config, o *run.Options) {
 		r.traced(1)(cfg, o)
 		cfg.Log.Slow = 1
+		cfg.Buckets[0].AnonymousVersions = true
 		location := &cfg.Buckets[0].S3.Location
 		location.Anonymous, location.AccessKey, location.SecretKey = false, "AKIA-s3cret", "node-s3cret"
 		o.Log = slog.New(slog.NewJSONHandler(written, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -53,10 +55,17 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 			}
 		}
 	}
-	versioned := c.target(0, o.Key)
-	versioned.RawQuery = "versionId=7" // gives the node's own request to S3 a query
-	c.do(0, http.MethodGet, versioned, nil)
-	requests++
+	// These give the node's own requests to S3 a query. The node sends the first itself, and the second with the SDK.
+	for _, query := range []string{"versionId=7", "tagging&versionId=8"} {
+		versioned := c.target(0, o.Key)
+		versioned.RawQuery = query
+		c.do(0, http.MethodGet, versioned, nil)
+		requests++
+		isSent := func(r s3test.Request) bool { return strings.HasSuffix(query, "="+r.VersionID) }
+		if !slices.ContainsFunc(c.S3.Requests(), isSent) {
+			t.Errorf("S3 got no request for %s, want one", query)
+		}
+	}
 	c.CloseAll()
 	text := written.String()
 	if slow := strings.Count(text, `"slow request"`); slow != requests {
@@ -69,7 +78,7 @@ func TestSecretsAreNeitherLoggedNorTraced(t *testing.T) {
 		text += fmt.Sprintf("%+v\n", s)
 	}
 	for line := range strings.Lines(text) {
-		for _, secret := range []string{"s3cret", "Signature", "x-id=", "?versionId="} {
+		for _, secret := range []string{"s3cret", "Signature", "x-id=", "?versionId=", "&versionId="} {
 			if strings.Contains(line, secret) {
 				t.Errorf("%s is in %s", secret, line)
 			}
