@@ -107,14 +107,21 @@ func TestTheTargetOfAReplicationActsAsStrict(t *testing.T) {
 	}
 }
 
-// One node has a profile already, while the nodes that own most objects still have a TTL.
+// One node has a profile already, while the nodes that own most objects still have their former TTL, or none.
 func TestReadsStayCurrentWhileAProfileIsRolledOut(t *testing.T) {
-	for _, profile := range []string{"followed", "strict", "lakehouse"} {
-		t.Run(profile, func(t *testing.T) {
+	for _, c := range []struct{ former, profile string }{
+		{"", "followed"},
+		{"", "strict"},
+		{"", "lakehouse"},
+		{"ttl: 1h", "followed"},
+		{"ttl: 1h", "strict"},
+		{"ttl: 1h", "lakehouse"},
+	} {
+		t.Run(c.profile+" "+c.former, func(t *testing.T) {
 			inWorld(t, stream, func(w *world) {
-				w.start(settings{cache: "ttl: 1h"})
+				w.start(settings{cache: c.former})
 				node := (w.leader() + 1) % len(nodeIPs)
-				w.settings.Store(&settings{cache: "profile: " + profile})
+				w.settings.Store(&settings{cache: "profile: " + c.profile})
 				testkit.Must(w.t, w.nodes[node].Reload(w.t.Context()))
 				time.Sleep(recovery)
 				for i := range 20 { // each node owns some of them
