@@ -277,11 +277,17 @@ func TestAReplicaDoesNotBringBackAVersionThatAHeadHasEnded(t *testing.T) {
 func TestManyReadersDownloadEachVersionOnce(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		n, s3 := startTimedNode(t, withBucket(func(b *node.Bucket) { b.Freshness = object.Freshness{Basis: object.Unstated} }))
-		const versions, size = 5, 100_000
+		const versions, size, readersEach = 5, 100_000, 100
+		// S3 responds in the order of the requests. The order of two responses at the same instant would be random.
+		inOrder := make([]connection, versions*readersEach)
+		for i := range inOrder {
+			inOrder[i].delay = roundTrip + time.Duration(i)
+		}
+		s3.serve(connection{}, inOrder...)
 		var readers sync.WaitGroup
 		for version := range versions {
 			s3.put("k", fmt.Sprint(version), size)
-			for range 100 { // the revalidations overlap all the time
+			for range readersEach { // the revalidations overlap all the time
 				readers.Go(func() {
 					res, err := n.Open(t.Context(), confirmed(get("k")))
 					if err == nil {
