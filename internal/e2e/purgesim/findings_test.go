@@ -29,10 +29,12 @@ type findings struct {
 type finding struct {
 	answered time.Time         // when the last answer arrived, from S3 or another node
 	absent   time.Time         // when another node last answered with a 404
-	answer   string            // a description of that answer
+	answer   string            // a description of the last answer
+	about    object.Key        // the key of that answer, with its part and origin ID
 	isUnsure bool              // at that time the node could not determine whether a purge was needed
 	changes  []*history.Change // found at that time, and without a purge so far
 	order    *history.Order    // the last one
+	awaits   object.Key        // the key whose answer caused that order; only its reads wait for the purge
 	copied   *object.Info      // the last one from another node; the node may be about to keep it
 }
 
@@ -57,7 +59,7 @@ func (f *findings) answered(key object.Key, answer string, hasFailed bool) {
 	if !k.answered.Equal(time.Now()) {
 		k.answered, k.changes, k.isUnsure = time.Now(), nil, false
 	}
-	k.answer, k.isUnsure = answer, k.isUnsure || isUnsure
+	k.answer, k.about, k.isUnsure = answer, key, k.isUnsure || isUnsure
 }
 
 // asks records that the node sends S3 a request about a key, which may repeat one that has just shown a change.
@@ -140,7 +142,7 @@ func (f *findings) compare(key object.Key, now *version, sent object.PurgeIndex)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	k := f.of(c.Key)
-	if k.changes = append(k.changes, c); k.order != nil && k.order.Ended == 0 {
+	if k.changes = append(k.changes, c); k.awaits == key && k.order.Ended == 0 {
 		c.Order = k.order
 	}
 }
@@ -178,7 +180,7 @@ func (f *findings) begin(key object.Key) *history.Order {
 			c.Order = k.order
 		}
 	}
-	k.changes = nil
+	k.changes, k.awaits = nil, k.about
 	return k.order
 }
 
