@@ -141,15 +141,27 @@ func (r *Recorder) orderBefore(g *Get, c *Change) *Order {
 	return nil
 }
 
-// hasOpenPurge reports whether a hard purge of a change's cached version was requested after S3 had replaced that
-// version, and was not complete at the moment at. Such a purge can remove the version from the node between S3's
-// response and the node's decision, so that the node orders no purge of its own.
+// endedOrder returns a purge that the node of a change ordered after S3 had the new version, and that had ended before
+// the answer g. It covers all older versions, so g need not wait for a further purge. It returns nil if there is none.
+func (r *Recorder) endedOrder(g *Get, c *Change) *Order {
+	written := r.overwrites[c.Key][c.Version-1].Completed
+	for _, o := range r.orders {
+		if o.Key == c.Key && o.Node == c.Node && written < o.Invoked && o.Ended < g.Answered {
+			return o
+		}
+	}
+	return nil
+}
+
+// hasOpenPurge reports whether a hard purge of a change's cached version was requested before the moment at, and was
+// not complete when the node found the change. Such a purge can remove the version from the node between S3's response
+// and the node's decision, so that the node orders no purge of its own.
 func (r *Recorder) hasOpenPurge(c *Change, at Moment) bool {
-	cached, successor := r.overwrites[c.Key][c.Cached-1], r.overwrites[c.Key][c.Cached]
+	cached := r.overwrites[c.Key][c.Cached-1]
 	open := newBinding()
 	addIfOpen := func(p *Purge) {
-		isComplete := p.Completed != 0 && p.Completed < at
-		if !p.Soft && !isComplete && successor.Invoked < p.Invoked && p.Invoked < at {
+		isComplete := p.Completed != 0 && p.Completed < c.At
+		if !p.Soft && !isComplete && cached.Invoked < p.Invoked && p.Invoked < at {
 			open.add(p)
 		}
 	}
@@ -171,6 +183,9 @@ func (r *Recorder) checkChanges(v *Summary) (binding []*Purge) {
 		g, o := r.firstAnswer(answers, c), c.Order
 		if o == nil {
 			o = r.orderBefore(g, c)
+		}
+		if g != nil && o != nil && g.Answered < o.Ended {
+			o = cmp.Or(r.endedOrder(g, c), o)
 		}
 		if o == nil && !c.AskedAgain {
 			v.Changes.Unpurged++

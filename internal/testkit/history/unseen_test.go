@@ -12,15 +12,19 @@ func (s *story) replace() {
 	s.overwrites[catKey][s.versions[catKey]-1].ReplacesETag = s.versions[catKey] > 1
 }
 
-// find lets node a find version 2 for a client. between runs before the client has the answer.
+// find lets node a find the current version for a client. between runs before the client has the answer.
 func (s *story) find(between func(*Change)) {
-	g := Get{Key: catKey, Version: 2, FetchedBy: "a", Invoked: s.Now()}
-	c := &Change{Key: catKey, Node: "a", Cached: 1, Version: 2, At: s.Now()}
+	version := s.versions[catKey]
+	g := Get{Key: catKey, Version: version, FetchedBy: "a", Invoked: s.Now()}
+	c := &Change{Key: catKey, Node: "a", Cached: version - 1, Version: version, At: s.Now()}
 	s.Change(c)
 	between(c)
 	g.Sent, g.Answered, g.Completed = s.Now(), s.Now(), s.Now()
 	s.Get(g)
 }
+
+// findWithoutWaiting is find for an answer that does not wait for the node's purge.
+func (s *story) findWithoutWaiting() { s.find(func(c *Change) { c.Order = &Order{Ended: 1000} }) }
 
 // order is a complete purge of a change.
 func (s *story) order() *Order {
@@ -64,7 +68,7 @@ func TestUnseenChanges(t *testing.T) {
 	forbidden := map[string]func(*story){
 		"old after a purged change":   func(s *story) { s.find(func(c *Change) { c.Order = s.order() }); s.read(1) },
 		"old after a change unpurged": func(s *story) { s.find(func(*Change) {}); s.read(1) },
-		"an answer that did not wait": func(s *story) { s.find(func(c *Change) { c.Order = &Order{Ended: 1000} }) },
+		"an answer that did not wait": (*story).findWithoutWaiting,
 		"two purges for one change":   func(s *story) { s.order(); s.order() },
 		"a purge without an answer":   func(s *story) { s.order().Unprompted = true },
 		"a purge without a new ETag":  func(s *story) { s.overwrites[catKey][1].ReplacesETag = false; s.order() },
@@ -88,6 +92,22 @@ func TestUnseenChanges(t *testing.T) {
 		"old after an own purge, beside an open one": func(s *story) {
 			s.find(func(c *Change) { s.openPurge(catKey, false); c.Order = s.order() })
 			s.read(1)
+		},
+		"no wait after another node's purge": func(s *story) {
+			s.order().Node = "b"
+			s.findWithoutWaiting()
+		},
+		"no wait after the purge of an earlier change": func(s *story) {
+			s.order().Node = "a"
+			s.replace()
+			s.findWithoutWaiting()
+		},
+		"old beside an open purge from before that version": func(s *story) {
+			s.openPurge(catKey, false)
+			s.replace()
+			s.replace()
+			s.find(func(*Change) {})
+			s.read(3)
 		},
 		"copied from a slower node": func(s *story) {
 			p := &Page{Entries: []Entry{{&catKey, 2}}}
@@ -122,6 +142,16 @@ func TestUnseenChanges(t *testing.T) {
 			s.Change(&Change{Key: catKey, Node: "a", Cached: 1, Version: 2, At: s.Now(), Order: &Order{Ended: 1000}})
 			g.Answered, g.Completed = s.Now(), s.Now()
 			s.Get(g)
+		},
+		"no wait for a second purge of the same change": func(s *story) {
+			s.order().Node = "a"
+			s.findWithoutWaiting()
+		},
+		"old after a purge from before the change that arrived late": func(s *story) {
+			p := objectPurge(catKey, s.Now(), 0, "")
+			s.replace()
+			s.find(func(*Change) { p.Completed = s.Now(); s.Purge(*p) })
+			s.read(2)
 		},
 		"old beside an open purge": func(s *story) {
 			s.find(func(*Change) { s.openPurge(catKey, false) })
