@@ -55,8 +55,8 @@
 // list may be excused.
 //
 //   - If the first replica contradicts a stored version with a strong ETag, the response waits for the purge, and no
-//     later read gets the old version. Excused: the purge failed or took more than 250 ms. If another purge has removed the
-//     stored version first, only that purge binds later reads, and a cached list may still name the old version.
+//     later read gets the old version. Excused: the purge failed or took more than 250 ms. If another purge has removed
+//     the stored version first, only that purge binds later reads, and a cached list may still name the old version.
 //   - A node orders a purge only after a response about the object, and only if the first replica has replaced a strong
 //     ETag. So lists, weak ETags and other replicas cause none.
 //   - No purge is ordered for a change whose purge is complete. Excused: the node cannot tell what was purged, because
